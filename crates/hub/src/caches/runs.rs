@@ -12,7 +12,7 @@ use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{CacheOptions, Index};
-use windlass_rollout::run::{holder, is_initialized, is_over};
+use windlass_rollout::run::is_over;
 use windlass_status::conditions::{find, status};
 
 use super::scoped::ScopedCache;
@@ -96,14 +96,6 @@ impl Runs {
         runs
     }
 
-    /// Name of the run that is rolling out a placement.
-    #[must_use]
-    pub fn rolling(&self, placement: &ObjectKey) -> Option<String> {
-        let open = self.open(placement);
-        let refs: Vec<&UpdateRun> = open.iter().map(|run| &**run).collect();
-        holder(&refs).map(ResourceExt::name_any)
-    }
-
     /// Whether no update run is about to roll out another resource snapshot than the one with that index.
     pub(crate) fn leave(&self, placement: &ObjectKey, index: u64) -> bool {
         self.open(placement).iter().all(|run| {
@@ -141,21 +133,6 @@ impl Runs {
             }
         }
         requests
-    }
-
-    /// Whether a run is about to start with the latest content, so that changes are no longer collected before a
-    /// snapshot.
-    #[must_use]
-    pub fn want_latest(&self, placement: &ObjectKey) -> bool {
-        let mut open = self.open(placement).into_iter();
-        open.any(|run| {
-            !is_initialized(&run)
-                && run
-                    .spec
-                    .resource_snapshot_index
-                    .as_deref()
-                    .is_none_or(str::is_empty)
-        })
     }
 
     /// Names of the resource snapshots that a run of the placement needs: the one that it rolls out, and those that

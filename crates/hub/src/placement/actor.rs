@@ -9,13 +9,9 @@ use windlass_render::manifest::Manifest;
 use dashmap::DashMap;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
-use windlass_api::placement::ResourceIdentifier;
-use windlass_api::scoped::{Placement, PolicySnapshot};
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::LatestSnapshot;
-use windlass_scheduler::Schedule;
 
 use super::debounce::Debounce;
 use crate::contents::Contents;
@@ -64,22 +60,6 @@ pub struct Actor {
     pub(super) memory: Arc<DashMap<ObjectKey, Memory>>,
 }
 
-/// What a reconcile has decided and written, beside its picture, for the status.
-pub(super) struct Decided {
-    pub(super) schedule: Schedule,
-    /// The latest resource snapshot.
-    pub(super) latest: LatestSnapshot,
-    /// Names of the bindings that the rollout's bounds hold back.
-    pub(super) held: BTreeSet<String>,
-    pub(super) policy_snapshot: Arc<PolicySnapshot>,
-    /// Messages beside that of the scheduler.
-    pub(super) notes: Vec<String>,
-    /// Names the objects that are placed although the selectors no longer match them.
-    pub(super) kept: Option<String>,
-    /// What is in the latest snapshot.
-    pub(super) resources: Vec<ResourceIdentifier>,
-}
-
 impl Actor {
     /// Connects the parts of an actor; nothing runs yet.
     #[must_use]
@@ -103,15 +83,6 @@ impl Actor {
             memory: Arc::default(),
         }
     }
-}
-
-/// The selected resources according to the status.
-pub(crate) fn selected_before(placement: &Placement) -> &[ResourceIdentifier] {
-    placement
-        .status
-        .as_ref()
-        .and_then(|status| status.selected_resources.as_deref())
-        .unwrap_or_default()
 }
 
 pub(super) fn until(at: jiff::Timestamp, now: jiff::Timestamp) -> Duration {

@@ -5,72 +5,78 @@
 //! that binding is deleted, the eviction is executed, and it never evicts another binding. A finished eviction is not
 //! written again.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::binding::BindingState;
-use windlass_api::conditions::{EvictionCondition, Stage, Status};
-use windlass_api::eviction::{
-    ClusterResourcePlacementDisruptionBudget as Budget,
-    ClusterResourcePlacementEviction as Eviction,
-};
+use windlass_api::conditions::{EvictionCondition, Status};
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::placement::bindings::Digests;
-use windlass_rollout::{
-    EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Readiness, Verdict,
-    is_over, plan_evictions,
-};
+use windlass_plan::placement::evictions;
+use windlass_plan::placement::open::OpenEvictions;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::snapshots::LatestSnapshot;
+use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
 use windlass_status::conditions::{find, status};
-use windlass_status::defaults::{EffectiveApply, EffectiveRolling};
-use windlass_status::freshness::Freshness;
-use windlass_status::ready::classify;
-use windlass_status::{freshness, ready};
 
-use super::actor::{Actor, until};
-use crate::worker::Next;
+use super::actor::Actor;
 
 /// How often the numbers in the message of a waiting eviction are updated.
-const TOLD_AGAIN: Duration = Duration::from_secs(5);
-
-/// Facts about a binding that it does not contain itself.
-struct Known {
-    binding: Arc<Binding>,
-    uid: String,
-    deleting: bool,
-    readiness: Readiness,
-    diff_reported: bool,
-}
-
-impl Known {
-    fn view(&self) -> EvictionBinding<'_> {
-        let spec = &self.binding.spec;
-        EvictionBinding {
-            uid: &self.uid,
-            cluster: &spec.target_cluster,
-            state: spec.state.clone(),
-            previously_bound: spec.state == BindingState::Unscheduled
-                && !spec.resource_snapshot_name.is_empty(),
-            deleting: self.deleting,
-            readiness: self.readiness,
-            diff_reported: self.diff_reported,
-        }
-    }
-}
+const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Actor {
-    /// Carries out the evictions of a placement that are allowed, after all other steps of the reconcile; `next` is
-    /// their result.
-    pub(super) async fn evict(
+    /// Adds the evictions that are not over. While clusters may still answer, returns how long they wait instead.
+    pub(super) fn add_evictions(&self, picture: &mut Picture) -> Option<Duration> {
+        let key = picture.key();
+        let open = self.open_evictions(&key);
+        if open.is_empty() {
+            return None;
+        }
+        if let Some(wait) = self.evictions_wait(picture) {
+            return Some(wait);
+        }
+        let known = self.world.evictions.of(&key);
+        picture.evictions = OpenEvictions {
+            all: open,
+            evicted: known.iter().filter_map(took).collect(),
+            budget: self.world.evictions.budgets.get(&key),
+            is_budget_current: false,
+        };
+        None
+    }
+
+    /// Carries out the evictions of a plan. A verdict that can't be undone is checked first against the current
+    /// bindings, because a cluster may have failed during the writes before.
+    pub(super) async fn write_evictions(
+        &self,
+        picture: &mut Picture,
+        plan: &mut PlacementPlan,
+    ) -> Result<Option<Duration>, ApiError> {
+        if evictions::is_final(&plan.evictions) {
+            self.refresh(picture);
+            if let Some(wait) = self.evictions_wait(picture) {
+                return Ok(Some(wait));
+            }
+            plan.evictions = evictions::plan(picture, &plan.latest);
+        }
+        let open = &picture.evictions.all;
+        self.evict(&picture.key(), &plan.evictions, open, &picture.bindings)
+            .await
+    }
+
+    /// Reports in the evictions of a placement that it is being deleted.
+    pub(super) async fn evict_deleted(
         &self,
         placement: &Arc<Placement>,
-        next: Result<Next, ApiError>,
-    ) -> Result<Next, ApiError> {
-        let evicted = self.evict_from(placement).await;
-        Ok(next?.sooner(evicted?))
+    ) -> Result<Option<Duration>, ApiError> {
+        let mut picture = Picture::of(Arc::clone(placement), clock::now());
+        picture.evictions.all = self.open_evictions(&picture.key());
+        let plan = evictions::plan(&picture, &LatestSnapshot::default());
+        self.evict(&picture.key(), &plan, &picture.evictions.all, &[])
+            .await
     }
 
     /// Reports in the evictions of a placement that it does not exist, but only after the API server has confirmed
@@ -83,101 +89,25 @@ impl Actor {
         if self.exists(key).await? {
             return Ok(());
         }
-        let plan = decide(EvictionTarget::Missing, &[], None, &open);
-        self.carry_out(key, &plan, &open, &[]).await.map(drop)
+        let plan = evictions::of_missing(&open, clock::now());
+        self.evict(key, &plan, &open, &[]).await.map(drop)
     }
 
-    fn open_evictions(&self, key: &ObjectKey) -> Vec<Arc<Eviction>> {
+    pub(super) fn open_evictions(&self, key: &ObjectKey) -> Vec<Arc<Eviction>> {
         let mut all = self.world.evictions.of(key);
         all.retain(|eviction| !is_over(eviction));
         all
     }
 
-    /// When to reconcile again even if nothing changes.
-    async fn evict_from(&self, placement: &Arc<Placement>) -> Result<Option<Duration>, ApiError> {
-        let key = ObjectKey::of(&**placement);
-        let open = self.open_evictions(&key);
-        if open.is_empty() {
-            return Ok(None);
-        }
-        if placement.metadata.deletion_timestamp.is_some() {
-            let plan = decide(EvictionTarget::Deleting, &[], None, &open);
-            return self.carry_out(&key, &plan, &open, &[]).await;
-        }
-        if let Some(wait) = self.evictions_wait(&key) {
-            return Ok(Some(wait));
-        }
-        let known = self.known_bindings(placement, &key).await?;
-        let views: Vec<_> = known.iter().map(Known::view).collect();
-        let target = EvictionTarget::Stays(placement.spec.policy.as_ref());
-        let budget = self.world.evictions.budgets.get(&key);
-        let mut plan = decide(target, &views, budget.as_deref(), &open);
-        // Before an eviction has consequences, the hub reads the current budget: the watch may report an eviction
-        // before a budget that was created first.
-        let is_final =
-            |verdict: &Verdict| matches!(verdict.outcome, Outcome::Evict(_) | Outcome::NotExecuted);
-        if plan.verdicts.iter().any(is_final) {
-            let live = self.writer.get::<Budget>(None, &key.name).await?;
-            plan = decide(target, &views, live.as_ref(), &open);
-        }
-        self.carry_out(&key, &plan, &open, &known).await
-    }
-
-    /// The state of each binding, relative to the content it was last given.
-    async fn known_bindings(
-        &self,
-        placement: &Arc<Placement>,
-        key: &ObjectKey,
-    ) -> Result<Vec<Known>, ApiError> {
-        let mut picture = self.known(placement);
-        let latest = picture.groups.newest().unwrap_or_default();
-        let name = Some(latest.name.as_str()).filter(|name| !name.is_empty());
-        picture.overrides = self.overrides(&picture, None, name).await?;
-        picture.unanswered = self.unanswered(key, &picture.bindings);
-        let rolling = picture.strategy();
-        let rolling = rolling.and_then(|strategy| strategy.rolling_update.as_ref());
-        let period = EffectiveRolling::of(rolling).unavailable_period;
-        // The watch may not have reported the hub's own deletions yet.
-        let evicted: BTreeSet<String> = self
-            .world
-            .evictions
-            .of(key)
-            .iter()
-            .filter_map(took)
-            .collect();
-        let mut digests = Digests::default();
-        let known = |binding: &Arc<Binding>| {
-            let digest = digests.of(binding, &picture.groups, &latest, &picture.overrides);
-            let facts = ready::Facts {
-                binding,
-                desired_digest: digest,
-                unreachable: picture.is_unknown(&binding.spec.target_cluster),
-                unavailable_period: period,
-            };
-            let reports_diff =
-                EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff();
-            let fresh = Freshness::of(binding, digest);
-            let reported = freshness::condition(binding, fresh, Stage::DiffReported).is_some();
-            let uid = binding.uid().unwrap_or_default();
-            Known {
-                readiness: Readiness::of(classify(&facts, picture.now), reports_diff),
-                diff_reported: reports_diff && reported,
-                deleting: binding.metadata.deletion_timestamp.is_some() || evicted.contains(&uid),
-                uid,
-                binding: Arc::clone(binding),
-            }
-        };
-        Ok(picture.bindings.iter().map(known).collect())
-    }
-
-    /// If one eviction is rejected, the others are still carried out. The planner counts its binding as gone, which
-    /// uses up the budget.
-    async fn carry_out(
+    /// Carries out the decisions about evictions. Returns when to reconcile again even if nothing changes. If one
+    /// eviction is rejected, the others are still carried out. The planner counts its binding as gone, which uses up the
+    /// budget.
+    async fn evict(
         &self,
         key: &ObjectKey,
         plan: &EvictionPlan,
         open: &[Arc<Eviction>],
-        known: &[Known],
+        bindings: &[Arc<Binding>],
     ) -> Result<Option<Duration>, ApiError> {
         let hold = self.numbers_held(key);
         let (mut again, mut all) = (None, Ok(()));
@@ -186,21 +116,22 @@ impl Actor {
                 continue;
             };
             let done = match &verdict.outcome {
-                Outcome::Evict(uid) => match known.iter().find(|known| known.uid == *uid) {
-                    Some(known) => self.take(eviction, verdict, &known.binding).await,
+                Outcome::Evict(uid) => match bindings
+                    .iter()
+                    .find(|b| b.metadata.uid.as_ref() == Some(uid))
+                {
+                    Some(binding) => self.take(eviction, verdict, binding).await,
                     None => Ok(()),
                 },
                 Outcome::Waiting if hold.is_some() && waits(eviction) => {
                     again = hold.filter(|_| differs(eviction, verdict)).or(again);
                     Ok(())
                 }
-                _ => self.tell(eviction, verdict).await.map(drop),
+                _ => self.write_verdict(eviction, verdict).await.map(drop),
             };
             all = all.and(done);
         }
-        all?;
-        let wake = plan.wake_at.map(|at| until(at, clock::now()));
-        Ok(wake.into_iter().chain(again).min())
+        all.map(|()| again)
     }
 
     /// Records the binding, deletes it, and reports the result.
@@ -211,7 +142,7 @@ impl Actor {
         binding: &Binding,
     ) -> Result<(), ApiError> {
         // An eviction that was withdrawn at the last moment evicts nothing.
-        let Some(noted) = self.tell(eviction, verdict).await? else {
+        let Some(noted) = self.write_verdict(eviction, verdict).await? else {
             return Ok(());
         };
         let marked = self.given_up(binding).await?;
@@ -221,11 +152,11 @@ impl Actor {
             outcome: Outcome::Executed,
             ..verdict.clone()
         };
-        self.tell(&noted, &executed).await.map(drop)
+        self.write_verdict(&noted, &executed).await.map(drop)
     }
 
     /// Writes the status of an eviction if it has changed; none if the eviction no longer exists.
-    async fn tell(
+    async fn write_verdict(
         &self,
         eviction: &Eviction,
         verdict: &Verdict,
@@ -261,7 +192,7 @@ impl Actor {
         self.world.evictions.all.observe(live.clone());
         if verdict.outcome == Outcome::Waiting {
             let key = ObjectKey::cluster(&eviction.spec.placement_name);
-            let stated = clock::monotonic() + TOLD_AGAIN;
+            let stated = clock::monotonic() + MESSAGE_INTERVAL;
             self.memory.entry(key).or_default().numbers_from = Some(stated);
         }
         Ok(Some(Arc::new(live)))
@@ -296,22 +227,6 @@ impl Actor {
         let wait = from.saturating_duration_since(clock::monotonic());
         (!wait.is_zero()).then_some(wait)
     }
-}
-
-fn decide(
-    placement: EvictionTarget<'_>,
-    bindings: &[EvictionBinding<'_>],
-    budget: Option<&Budget>,
-    open: &[Arc<Eviction>],
-) -> EvictionPlan {
-    let evictions: Vec<&Eviction> = open.iter().map(|eviction| &**eviction).collect();
-    let view = EvictionView {
-        placement,
-        bindings,
-        budget: budget.map(|budget| &budget.spec),
-        evictions: &evictions,
-    };
-    plan_evictions(&view, clock::now())
 }
 
 fn is_marked(eviction: &Eviction) -> bool {

@@ -1,23 +1,22 @@
 use std::sync::Arc;
 use std::time::Duration;
-use windlass_plan::placement::picture::Picture;
 
 use prometheus::Registry;
 use serde_json::json;
-use windlass_aggregator::{Scheduling, StatusForm};
-use windlass_api::scoped::{Placement, PolicySnapshot};
+use windlass_aggregator::StatusForm;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
 use windlass_cluster::discovery::Discovery;
 use windlass_cluster::events::Events;
 use windlass_cluster::requests::RequestCounter;
 use windlass_cluster::{Writer, clock};
+use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::LatestSnapshot;
-use windlass_scheduler::Schedule;
 
 use crate::contents::Contents;
 use crate::members::{MemberPolicy, Members};
 use crate::observe::Observer;
-use crate::placement::actor::{Actor, Decided};
+use crate::placement::actor::Actor;
 use crate::queues::Queues;
 use crate::select::Resources;
 use crate::world::World;
@@ -63,25 +62,6 @@ fn rolled_up(registry: &Registry) -> u64 {
     family.unwrap().get_metric()[0].get_counter().get_value() as u64
 }
 
-fn decided() -> Decided {
-    Decided {
-        schedule: Schedule {
-            selected: Vec::new(),
-            unselected: Vec::new(),
-            fulfilled: true,
-            message: "found".to_owned(),
-            wake_at: None,
-            trouble: Vec::new(),
-        },
-        notes: Vec::new(),
-        kept: None,
-        policy_snapshot: Arc::new(PolicySnapshot::default()),
-        latest: LatestSnapshot::default(),
-        resources: Vec::new(),
-        held: Default::default(),
-    }
-}
-
 /// A rollout causes many reconciles while the status can't be written. They do not compute it.
 #[tokio::test(start_paused = true)]
 async fn a_status_that_is_held_back_is_not_made() {
@@ -91,19 +71,22 @@ async fn a_status_that_is_held_back_is_not_made() {
         "metadata": {"name": "web", "generation": 1}, "spec": {"resourceSelectors": []}}))
     .unwrap();
     let placement = Arc::new(placement);
-    let picture = Picture::of(Arc::clone(&placement), clock::now());
-    let key = picture.key();
+    let key = ObjectKey::of(&*placement);
     actor.hold_status(&key, 1024 * 1024);
     let before = rolled_up(&registry);
     for _ in 0..100 {
-        let wait = actor.write_status(&picture, &decided()).await;
-        assert!(wait.unwrap() > Some(Duration::from_secs(3)));
-        let why = Scheduling::Undecided("down");
-        assert!(actor.stand(&placement, why).await.unwrap().is_some());
+        let mut state = actor.begin(&placement);
+        let waits = |timer: &Duration| *timer > Duration::from_secs(3);
+        assert!(state.timers.iter().any(waits));
+        assert!(actor.plan(&mut state).await.status.is_none());
+        state.picture.unselected = Some(SelectError::User("down".to_owned()));
+        assert!(actor.plan(&mut state).await.status.is_none());
     }
     assert_eq!(rolled_up(&registry), before);
     clock::sleep(Duration::from_secs(4)).await;
-    let written = actor.write_status(&picture, &decided()).await;
+    let mut state = actor.begin(&placement);
+    let status = actor.plan(&mut state).await.status.unwrap();
+    let written = actor.write_status(&placement, status).await;
     assert!(written.is_err(), "nobody takes it");
     assert_eq!(rolled_up(&registry), before + 1);
     actor.world.stop();

@@ -1,8 +1,8 @@
 //! One placement: from its selectors to its status.
 //!
-//! `reconcile` takes a placement's name from the queue and reads the world. It asks the pure [`plan`] ([`snapshots`],
-//! [`policy`], the scheduler, [`bindings`] with the rolling planner) and the aggregator, and then writes the changes.
-//! Their order ensures that the state is valid after each write.
+//! `reconcile` takes a placement's name from the queue. `picture` reads everything that decides about it, the pure
+//! function [`plan`](windlass_plan::placement::plan::plan) returns everything to do, and the other modules write it in
+//! its order, so that the state is valid after each write.
 
 pub mod actor;
 pub mod copy;
@@ -13,10 +13,12 @@ pub mod evictions;
 mod held_test;
 mod missing;
 mod overrides;
+mod picture;
 pub mod protection;
 mod reconcile;
 mod runs;
 pub mod snapshot_marks;
+mod state;
 pub mod status;
 pub mod unreachable;
 mod write;

@@ -1,229 +1,94 @@
-//! Update runs of a placement. The pure planner decides ([`windlass_rollout::run`]), and its changes are written in
-//! its order, so that the state is valid after each write. Each binding is written once, together with the other
-//! changes of the reconcile.
+//! Update runs of a placement: reads what their next steps depend on, and writes these steps in an order of which each
+//! prefix is a valid state. Each binding is written once, together with the other changes of the reconcile.
 
 use std::sync::Arc;
 use std::time::Duration;
-use windlass_plan::placement::runs::Views;
 
-use jiff::Timestamp;
 use kube::{Api, ResourceExt};
-use windlass_api::binding::BindingState;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::names::is_name;
+use windlass_api::names::{is_name, master_snapshot};
 use windlass_api::run::UpdateRunStatus;
-use windlass_api::scoped::{ApprovalRequest, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_plan::placement::bindings::BindingPlan;
+use windlass_plan::overrides::resolved::Resolved;
+use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::runs::{
-    RunFacts, apply, ended, grace, is_initialized_by, request, sooner, wants_latest,
-};
-use windlass_plan::placement::{bindings, policy};
-use windlass_plan::selection::error::SelectError;
-use windlass_render::manifest::Manifest;
-use windlass_rollout::run::{Init, RunPlan, is_initialized, superseded};
+use windlass_plan::placement::runs::{RunStep, ended, grace, named_index, request, sooner};
+use windlass_rollout::run::{RunPlan, is_initialized};
 use windlass_status::conditions::NewCondition;
 
-use super::actor::{Actor, Decided, until};
+use super::actor::{Actor, until};
+use super::state::State;
 use crate::caches::scoped::api_in;
 
-/// The facts for runs, from the decisions of a reconcile. `outdated`: why the latest snapshot may have outdated content,
-/// if that is possible.
-pub(super) fn facts_of<'a>(
-    picture: &'a Picture,
-    decided: &'a Decided,
-    content: &'a [Arc<Manifest>],
-    outdated: Option<String>,
-) -> RunFacts<'a> {
-    let schedule = &decided.schedule;
-    let chosen = schedule.selected.iter();
-    let index = decided.policy_snapshot.labels().get(labels::POLICY_INDEX);
-    RunFacts {
-        picture,
-        is_settled: true,
-        selected: chosen
-            .map(|decision| decision.cluster_name.as_str())
-            .collect(),
-        unfulfilled: (!schedule.fulfilled).then_some(schedule.message.as_str()),
-        outdated,
-        may_begin: true,
-        content: Some(content),
-        policy_index: index.map_or("", String::as_str),
-        latest: &decided.latest,
-    }
-}
-
 impl Actor {
-    /// Takes the next step of every run of a placement. Adds the changes of bindings to `plan`, and returns when to
-    /// continue even if nothing changes. A run that can't continue does not stop the others.
-    ///
-    /// # Errors
-    /// The first failed read or write. Later steps of that run were not carried out.
-    pub(super) async fn advance_runs(
-        &self,
-        facts: &RunFacts<'_>,
-        plan: &mut BindingPlan,
-    ) -> Result<Option<Timestamp>, ApiError> {
-        let key = facts.picture.key();
-        if self.world.runs.open(&key).is_empty() {
-            return Ok(None);
-        }
-        let picture = facts.picture;
-        let views = Views::of(facts);
-        let mut trouble = Ok(());
-        let mut wake = None;
-        for run in self.world.runs.open(&key) {
-            if facts.may_begin && !is_initialized(&run) {
-                match self.initialize_run(&key, facts, &views, &run).await {
-                    Ok(at) => wake = sooner(wake, at),
-                    Err(error) => trouble = trouble.and(Err(error)),
-                }
-            }
-        }
-        let open = self.world.runs.open(&key);
-        let refs: Vec<&UpdateRun> = open.iter().map(|run| &**run).collect();
-        let yields = superseded(&refs);
-        let by = |run: &UpdateRun| {
-            let mut known = yields.iter();
-            known.find(|(name, _)| run.metadata.name.as_deref() == Some(name))
+    /// The runs of a placement that are not over, from the caches.
+    pub(super) fn open_runs(&self, placement: &ObjectKey) -> Vec<OpenRun> {
+        let open = |run: Arc<UpdateRun>| OpenRun {
+            requests: self.world.runs.requests_for(&run),
+            run,
+            strategy: None,
+            overrides: None,
+            is_stuck: false,
         };
-        // A run that is taken over ends before the run that takes over starts.
-        let (last, first): (Vec<_>, Vec<_>) = refs.iter().partition(|run| by(run).is_none());
-        for run in first {
-            let decided = views.advance(
-                run,
-                &self.world.runs.requests_for(run),
-                by(run).map(|(_, by)| *by),
-            );
-            if let Err(error) = self.write_run(run, &decided).await {
-                let heir = by(run).map(|(_, by)| *by);
-                let why = format!(
-                    "can't record in update run {} that this run takes over: {}",
-                    run.name_any(),
-                    error.message()
-                );
-                for heir in last
-                    .iter()
-                    .filter(|run| run.metadata.name.as_deref() == heir)
-                {
-                    self.hold_run(heir, &why).await?;
-                }
-                return Err(error);
-            }
-        }
-        for run in last {
-            let decided = views.advance(run, &self.world.runs.requests_for(run), None);
-            match self.write_run(run, &decided).await {
-                Ok(()) => {
-                    wake = sooner(wake, decided.wake_at);
-                    apply(plan, &picture.bindings, run, &decided);
-                }
-                Err(error) => trouble = trouble.and(Err(error)),
-            }
-        }
-        trouble.map(|()| wake)
+        self.world
+            .runs
+            .open(placement)
+            .into_iter()
+            .map(open)
+            .collect()
     }
 
-    /// Takes the next step of runs even if nothing can be decided for their placement. Their content and clusters are
-    /// fixed, so stopping a run, approving it or rolling it back does not depend on a broken selector. Returns how
-    /// long until the next step.
-    ///
-    /// # Errors
-    /// As [`Self::advance_runs`].
-    pub(super) async fn advance_runs_regardless(
-        &self,
-        placement: &Arc<Placement>,
-        why: &SelectError,
-    ) -> Result<Option<Duration>, ApiError> {
-        let key = ObjectKey::of(&**placement);
-        if self.world.runs.open(&key).is_empty() {
-            return Ok(None);
-        }
-        let is_final = !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_));
-        let mut picture = self.known(placement);
-        let policy = policy::latest_index(&picture.policies);
-        let (Some(latest), Some(policy)) = (picture.groups.newest(), policy) else {
-            if !is_final {
-                return Ok(None);
-            }
-            return self.hold_runs(&key, &why.to_string()).await.map(|()| None);
-        };
-        let name = Some(latest.name.as_str());
-        picture.overrides = self.overrides(&picture, None, name).await?;
-        picture.unanswered = self.unanswered(&key, &picture.bindings);
-        let members = bindings::staying(&picture.clusters);
-        let chosen = picture.bindings.iter().filter(|binding| {
-            binding.metadata.deletion_timestamp.is_none()
-                && binding.spec.state != BindingState::Unscheduled
-                && members.contains(&binding.spec.target_cluster)
-        });
-        let facts = RunFacts {
-            picture: &picture,
-            is_settled: false,
-            selected: chosen.map(|b| b.spec.target_cluster.as_str()).collect(),
-            unfulfilled: None,
-            outdated: Some(format!("can't determine what the placement selects: {why}")),
-            may_begin: is_final,
-            content: None,
-            policy_index: &policy.to_string(),
-            latest: &latest,
-        };
-        let mut plan = BindingPlan::default();
-        let wake = self.advance_runs(&facts, &mut plan).await?;
-        self.write_bindings(&plan).await?;
-        Ok(wake.map(|at| until(at, picture.now)))
-    }
-
-    /// Initializes a run, or reports what it waits for. Returns when to try again even if nothing changes.
-    async fn initialize_run(
-        &self,
-        key: &ObjectKey,
-        facts: &RunFacts<'_>,
-        views: &Views<'_>,
-        run: &UpdateRun,
-    ) -> Result<Option<Timestamp>, ApiError> {
-        let mut outcome = self.init_run(key, facts, views, run).await?;
-        let mut wake = match &outcome {
-            Init::Waits(_) => grace(run).filter(|end| *end > facts.picture.now),
-            Init::Status(_) => None,
-        };
-        if let Some(content) = facts.content.filter(|_| wants_latest(run))
-            && matches!(&outcome, Init::Status(status) if is_initialized_by(status))
-            && !self.resources.is_current(key, content).await?
+    /// Reads what new runs need. If that fails for a run, it takes no step, and the others continue.
+    pub(super) async fn read_new_runs(&self, state: &mut State) {
+        let mut runs = std::mem::take(&mut state.picture.runs);
+        for open in runs
+            .iter_mut()
+            .filter(|open| !open.is_stuck && !is_initialized(&open.run))
         {
-            let why = "Waiting for the hub to see the latest version of the selected resources";
-            outcome = Init::Waits(Box::new(windlass_rollout::run::wait(
-                run,
-                why,
-                facts.picture.now,
-            )));
-            // The watch reports it in a moment. This covers the case that the report is not a change for the hub.
-            wake = Some(facts.picture.now);
+            match self.read_run(&state.picture, &open.run).await {
+                Ok(read) => (open.strategy, open.overrides) = read,
+                Err(error) => {
+                    open.is_stuck = true;
+                    state.fail("can't read what an update run needs", error);
+                }
+            }
         }
-        self.put_run_status(run, outcome.into_status()).await?;
-        Ok(wake)
+        state.picture.runs = runs;
     }
 
-    async fn init_run(
+    /// The strategy of a new run, and what overrides do to the snapshot that it names.
+    async fn read_run(
         &self,
-        key: &ObjectKey,
-        facts: &RunFacts<'_>,
-        views: &Views<'_>,
+        picture: &Picture,
         run: &UpdateRun,
-    ) -> Result<Init, ApiError> {
+    ) -> Result<(Option<UpdateStrategy>, Option<Resolved>), ApiError> {
         let strategy = self.strategy_of(run).await?;
-        let of_another;
-        let overrides = match facts.index_for(run) {
-            Some(index) if index != facts.latest.index => {
-                let name = windlass_api::names::master_snapshot(&key.name, index);
-                of_another = self.overrides(facts.picture, None, Some(&name)).await?;
-                &of_another
+        let index = named_index(run).and_then(|index| index.parse().ok());
+        let index = index.filter(|index| picture.groups.complete().contains(index));
+        let overrides = match index {
+            Some(index) => {
+                let name = master_snapshot(&picture.key().name, index);
+                Some(self.overrides(picture, None, Some(&name)).await?)
             }
-            _ => &facts.picture.overrides,
+            None => None,
         };
-        Ok(views.initialize(run, strategy.as_ref(), overrides))
+        Ok((strategy, overrides))
+    }
+
+    /// Updates the runs with what this reconcile has written.
+    pub(super) fn refresh_runs(&self, picture: &mut Picture) {
+        let now = self.world.runs.open(&picture.key());
+        picture.runs.retain_mut(|open| {
+            let is_it = |run: &&Arc<UpdateRun>| run.metadata.uid == open.run.metadata.uid;
+            let Some(run) = now.iter().find(is_it) else {
+                return false;
+            };
+            open.run = Arc::clone(run);
+            open.requests = self.world.runs.requests_for(run);
+            true
+        });
     }
 
     async fn strategy_of(&self, run: &UpdateRun) -> Result<Option<UpdateStrategy>, ApiError> {
@@ -238,7 +103,7 @@ impl Actor {
     }
 
     /// Writes everything that must be written before bindings change, in order.
-    async fn write_run(&self, run: &UpdateRun, plan: &RunPlan) -> Result<(), ApiError> {
+    pub(super) async fn write_run(&self, run: &UpdateRun, plan: &RunPlan) -> Result<(), ApiError> {
         let requests = self.world.runs.requests_for(run);
         let named = |name: &String| requests.iter().find(|request| request.name_any() == *name);
         for stale in plan.discard.iter().filter_map(named) {
@@ -325,19 +190,25 @@ impl Actor {
         Ok(again.map(|at| until(at, now)))
     }
 
-    /// Reports in a run why it does not continue.
-    async fn hold_run(&self, run: &UpdateRun, why: &str) -> Result<(), ApiError> {
-        let now = windlass_cluster::clock::now();
-        let status = windlass_rollout::run::hold(run, why, now);
-        self.put_run_status(run, status).await
-    }
-
-    /// Reports in the runs of a placement that nothing can be decided for it.
-    pub(super) async fn hold_runs(&self, placement: &ObjectKey, why: &str) -> Result<(), ApiError> {
-        for run in self.world.runs.open(placement) {
-            self.hold_run(&run, why).await?;
+    /// Reports in the run that should take over why it does not start.
+    pub(super) async fn hold_successor(&self, state: &State, step: &RunStep, error: &ApiError) {
+        let successor = state.picture.runs.iter().find(|open| {
+            let name = open.run.metadata.name.as_ref();
+            name.is_some() && name == step.taken_over_by.as_ref()
+        });
+        let Some(successor) = successor else { return };
+        let why = format!(
+            "can't record in update run {} that this run takes over: {}",
+            step.run.name_any(),
+            error.message()
+        );
+        let status = windlass_rollout::run::hold(&successor.run, &why, state.picture.now);
+        if let Err(error) = self.put_run_status(&successor.run, status).await {
+            tracing::warn!(
+                error = error.message(),
+                "can't report why an update run waits"
+            );
         }
-        Ok(())
     }
 
     /// Releases runs that are being deleted, with their approval requests. Their changes stay.

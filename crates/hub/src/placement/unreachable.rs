@@ -10,6 +10,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
+use windlass_plan::placement::picture::Picture;
 
 use super::actor::Actor;
 
@@ -17,7 +18,8 @@ use super::actor::Actor;
 const EVICTIONS_WAIT: Duration = Duration::from_secs(60);
 
 impl Actor {
-    /// Clusters of a placement's bindings that have not answered this process yet. For a cluster in pull mode, the hub knows only what its agent has written.
+    /// Clusters of a placement's bindings that have not answered this process yet. For a cluster in pull mode, the hub
+    /// knows only what its agent has written.
     pub(super) fn unanswered(
         &self,
         placement: &ObjectKey,
@@ -32,14 +34,17 @@ impl Actor {
     }
 
     /// Answers of clusters wake the placement only while something waits for them.
-    pub(super) fn note_waiting(&self, placement: &ObjectKey, held: &BTreeSet<String>) {
+    pub(super) fn note_waiting(&self, picture: &Picture, held: &BTreeSet<String>) {
+        let placement = &picture.key();
         if !self.world.confirmed.is_waiting(placement) {
             return;
         }
-        let goes = |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
+        let is_unscheduled =
+            |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let waits = !held.is_empty()
-            || self.world.bindings_of(placement).iter().any(goes)
-            || !self.world.runs.open(placement).is_empty();
+            || picture.bindings.iter().any(is_unscheduled)
+            || !picture.runs.is_empty()
+            || !self.open_evictions(placement).is_empty();
         if !waits {
             self.world.confirmed.stop_waiting(placement);
         }
@@ -47,13 +52,10 @@ impl Actor {
 
     /// How long the decision about evictions is postponed. A rejected eviction is final, so clusters get time to
     /// answer first.
-    pub(super) fn evictions_wait(&self, placement: &ObjectKey) -> Option<Duration> {
-        let is_missing = !self
-            .unanswered(placement, &self.world.bindings_of(placement))
-            .is_empty();
+    pub(super) fn evictions_wait(&self, picture: &Picture) -> Option<Duration> {
         let now = clock::monotonic();
-        let mut memory = self.memory.entry(placement.clone()).or_default();
-        if !is_missing {
+        let mut memory = self.memory.entry(picture.key()).or_default();
+        if picture.unanswered.is_empty() {
             memory.unanswered_since = None;
             return None;
         }

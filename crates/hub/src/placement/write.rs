@@ -1,26 +1,19 @@
 //! Writes the decisions of a reconcile: snapshots, the policy with the scheduler's decisions, bindings.
 
-use std::sync::Arc;
-use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::versions::SnapshotPlan;
 
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
-use windlass_api::conditions::SCHEDULED;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::{Binding, PolicySnapshot};
-use windlass_api::snapshot::PolicySnapshotStatus;
+use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::placement::bindings::BindingPlan;
 use windlass_plan::placement::policy::PolicyPlan;
 use windlass_plan::{removal, snapshots};
-use windlass_scheduler::Schedule;
-use windlass_status::conditions::NewCondition;
 
 use super::actor::Actor;
 use super::snapshot_marks;
-use super::status::verdict;
 use crate::caches::scoped::api_in;
 
 /// Maximum number of parallel binding writes for one placement.
@@ -64,7 +57,7 @@ impl Actor {
         &self,
         placement: &ObjectKey,
         plan: &PolicyPlan,
-    ) -> Result<Arc<PolicySnapshot>, ApiError> {
+    ) -> Result<(), ApiError> {
         if let Some(new) = &plan.create {
             self.world.policies.observe(self.writer.create(new).await?);
         }
@@ -77,50 +70,21 @@ impl Actor {
             self.writer.delete(&**old).await?;
             self.world.policies.observe_deleted(old);
         }
-        self.world
-            .policies
-            .get(&ObjectKey::namespaced(&placement.namespace, &plan.latest))
-            .ok_or_else(|| {
-                ApiError::transient(format!(
-                    "policy snapshot {} is not in the cache",
-                    plan.latest
-                ))
-            })
-    }
-
-    /// Writes the scheduler's decisions for people and other tools. The hub does not read them back.
-    pub(super) async fn decisions(
-        &self,
-        picture: &Picture,
-        policy: Arc<PolicySnapshot>,
-        schedule: &Schedule,
-    ) -> Result<Arc<PolicySnapshot>, ApiError> {
-        let previous = policy.status.clone().unwrap_or_default();
-        let (status, reason) = verdict(schedule);
-        let condition = NewCondition {
-            type_: SCHEDULED,
-            status,
-            reason: reason.as_str(),
-            message: schedule.message.clone(),
-            observed_generation: policy.metadata.generation,
+        let Some(status) = &plan.status else {
+            return Ok(());
         };
-        let decisions = schedule.decisions();
-        let next = PolicySnapshotStatus {
-            observed_crp_generation: picture.placement.metadata.generation.unwrap_or_default(),
-            conditions: Some(vec![condition.build(
-                previous.conditions.as_deref().unwrap_or_default(),
-                picture.now,
-            )]),
-            cluster_decisions: (!decisions.is_empty()).then_some(decisions),
-        };
-        if policy.status.as_ref() == Some(&next) {
-            return Ok(policy);
+        let latest = ObjectKey::namespaced(&placement.namespace, &plan.latest);
+        let latest = self.world.policies.get(&latest).ok_or_else(|| {
+            let name = &plan.latest;
+            ApiError::transient(format!("policy snapshot {name} is not in the cache"))
+        })?;
+        if latest.status.as_ref() != Some(status) {
+            let mut changed = (*latest).clone();
+            changed.status = Some(status.clone());
+            let live = self.writer.replace_status(&changed).await?;
+            self.world.policies.observe(live);
         }
-        let mut changed = (*policy).clone();
-        changed.status = Some(next);
-        let live = self.writer.replace_status(&changed).await?;
-        self.world.policies.observe(live.clone());
-        Ok(Arc::new(live))
+        Ok(())
     }
 
     /// Sends the binding writes, several at once. If one fails, the others are still sent.

@@ -1,12 +1,12 @@
 //! Reads everything from the hub that decides about one placement. This module can't write, because it has no writer.
 
-use super::runs::OpenRun;
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 use windlass_api::names::is_name;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::placement::open::OpenRun;
 use windlass_rollout::run::is_over;
 
 use jiff::{SignedDuration, Timestamp};
@@ -38,9 +38,9 @@ use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::api_in;
 use crate::members::facts::heartbeat_every;
-use crate::placement::actor::selected_before;
 use crate::select::{Resources, unanswered};
 use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::status::selected_before;
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -79,8 +79,13 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
         (Groups::default(), Vec::new(), Vec::new())
     };
     let filter = wish.filter.with_renders(renders(client).await?);
+    let mut kept = None;
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
-        Ok(found) => Ok(protected(client, &placement, &groups, found).await?),
+        Ok(found) => {
+            let protected = protected(client, &placement, &groups, found).await?;
+            kept = protected.kept;
+            Ok(Arc::unwrap_or_clone(protected.selection))
+        }
         Err(error) => Err(error),
     };
     let (overrides, pending, meant) = match &selection {
@@ -93,9 +98,13 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
         .map(|cluster| cluster.name_any())
         .collect();
     let mut picture = Picture::of(Arc::new(placement), clock::now());
-    if let Ok(selection) = &selection {
-        picture.manifests.clone_from(&selection.manifests);
-        picture.hash = selection.hash;
+    match &selection {
+        Ok(selection) => {
+            picture.manifests.clone_from(&selection.manifests);
+            picture.idle.clone_from(&selection.idle);
+            picture.hash = selection.hash;
+        }
+        Err(error) => picture.unselected = Some(error.clone()),
     }
     Ok(HubState {
         picture: Picture {
@@ -105,11 +114,14 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
             clusters,
             unreachable,
             overrides,
+            runs: runs(client, &key, wish.exists).await?,
+            kept,
+            // The selection has just been listed.
+            is_current: Some(true),
             ..picture
         },
         exists: wish.exists,
         selection,
-        runs: runs(client, &key, wish.exists).await?,
         pending,
         meant,
         filter,
@@ -147,6 +159,8 @@ async fn runs(client: &Client, key: &ObjectKey, exists: bool) -> Result<Vec<Open
             run,
             requests,
             strategy,
+            overrides: None,
+            is_stuck: false,
         });
     }
     Ok(open)
@@ -247,11 +261,12 @@ async fn protected(
     placement: &Placement,
     groups: &Groups,
     found: Selection,
-) -> Result<Selection, ApiError> {
+) -> Result<Protected, ApiError> {
+    let found = Arc::new(found);
     let latest = groups.latest().filter(|_| is_protected(placement));
     let Some((_, latest)) = latest.filter(|(_, g)| g.hash() != Some(&found.hash.to_string()))
     else {
-        return Ok(found);
+        return Ok(Protected::nothing(found));
     };
     let namespace = placement.namespace().unwrap_or_default();
     let api: Api<Snapshot> = api_in(client.clone(), &namespace);
@@ -261,8 +276,7 @@ async fn protected(
         let part = part.map_err(ApiError::from_kube)?.spec;
         objects.extend(part.selected_resources.into_iter().map(|raw| raw.0));
     }
-    let protected = Protected::of(Arc::new(found), &manifests(objects));
-    Ok(Arc::unwrap_or_clone(protected.selection))
+    Ok(Protected::of(found, &manifests(objects)))
 }
 
 /// The resources that the placement selects. The watches for this end afterwards.

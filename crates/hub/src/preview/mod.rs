@@ -12,12 +12,10 @@ pub mod simulate;
 mod tests;
 mod variants;
 
-use self::runs::OpenRun;
-use self::simulate::Ended;
-use std::collections::HashMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use windlass_plan::placement::status::{self, roll_up};
+use windlass_plan::placement::policy::verdict;
+use windlass_plan::placement::status::standing;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -45,7 +43,6 @@ pub use self::live::{Wish, read};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
 use crate::caches::overrides::without_effect::Meant;
-use crate::placement::status::{standing, verdict};
 use windlass_plan::placement::picture::Picture;
 
 /// The state of the hub, with the desired placement in the place of the existing one.
@@ -58,8 +55,6 @@ pub struct HubState {
     pub selection: Result<Selection, SelectError>,
     /// Overrides that are included although the hub has not created their snapshot yet.
     pub pending: Vec<String>,
-    /// Its update runs that are not over.
-    pub runs: Vec<OpenRun>,
     /// Overrides that may be intended for this placement.
     pub meant: Vec<Meant>,
     /// What can be placed, according to the hub's flags.
@@ -302,7 +297,6 @@ fn decide(
     let broken = broken.collect();
     let manifests = selection.manifests.iter();
     let (rollout, ended) = simulate::rollout(live, &broken);
-    let latest = plan.latest.clone();
     let decided = Decided {
         snapshot: Version {
             name: plan.latest.name,
@@ -314,41 +308,17 @@ fn decide(
         clusters: clusters(&plan.schedule, &live.picture.bindings),
         variants,
         pending: live.pending.clone(),
-        update_runs: runs::next(live, &plan.schedule, &latest),
-        conditions: conditions(&ended, &selection.idle),
+        update_runs: runs::next(live, &plan.runs),
+        conditions: conditions(ended),
         rollout,
     };
     (condition, Some(decided))
 }
 
-/// What the placement's status says after the rollout, if every cluster gets ready.
-fn conditions(ended: &Ended, idle: &[String]) -> Vec<Condition> {
-    let Some(plan) = &ended.plan else {
-        return Vec::new();
-    };
-    let schedule = &plan.schedule;
-    let decisions = schedule.selected.iter().chain(schedule.shown());
-    let decisions: Vec<ClusterDecision> = decisions.cloned().collect();
-    let message = [std::slice::from_ref(&schedule.message), idle]
-        .concat()
-        .join("; ");
-    let outcome = status::Outcome {
-        scheduling: Scheduling::Decided {
-            fulfilled: schedule.fulfilled,
-            reason: verdict(schedule).1.as_str(),
-            message: &message,
-        },
-        in_force: None,
-        decisions: &decisions,
-        policy_snapshot: Some(&plan.policy.latest),
-        held: &plan.bindings.held,
-        latest: &plan.latest,
-        resources: &[],
-        others: &HashMap::new(),
-        status_form: StatusForm::default(),
-        run: None,
-    };
-    let status = roll_up(&ended.picture, &outcome).status;
+/// What the placement's status says after the rollout, if every cluster gets ready. Update runs have not continued.
+fn conditions(mut ended: Picture) -> Vec<Condition> {
+    ended.runs.clear();
+    let status = plan::plan(&ended).status.unwrap_or_default();
     status.conditions.unwrap_or_default()
 }
 

@@ -88,9 +88,9 @@ pub enum End {
     Unknown,
 }
 
-/// Simulates the rollout.
+/// Simulates the rollout. Also returns the picture at its end.
 #[must_use]
-pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Ended) {
+pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
     let mut scene = Scene {
         picture: live.picture.clone(),
         bindings: live.picture.bindings.iter().map(by_name).collect(),
@@ -98,13 +98,12 @@ pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Ended) {
         digests: Digests::default(),
     };
     let mut rollout = Rollout::default();
-    let mut last = None;
     // Each iteration updates or settles a cluster, or passes the end of a waiting period.
     let clusters = live.picture.bindings.len() + live.picture.clusters.len();
     let turns = 4 * clusters + 16;
     for _ in 0..turns.min(MOST_LOOKS / clusters.max(1)) {
         scene.picture.bindings = scene.bindings.values().cloned().collect();
-        let plan = plan::plan(&scene.picture);
+        let plan = plan::rollout(&scene.picture);
         let step = changes(&scene.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
@@ -113,27 +112,18 @@ pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Ended) {
         let moved = scene.carry_out(live, &plan.bindings);
         let settled = scene.settle(live, &plan.latest, broken);
         if moved || settled {
-            last = Some(plan);
             continue;
         }
         match plan.bindings.wake_at {
             Some(at) if at > scene.picture.now => scene.picture.now = at,
             _ => {
                 rollout.end = scene.end(live, &plan, broken);
-                return (rollout, scene.ended(Some(plan)));
+                return (rollout, scene.ended());
             }
         }
     }
     rollout.end = End::Unknown;
-    (rollout, scene.ended(last))
-}
-
-/// The placement at the end of the simulation.
-pub struct Ended {
-    /// Everything that is then known.
-    pub picture: Picture,
-    /// The last plan; none if there was none.
-    pub plan: Option<PlacementPlan>,
+    (rollout, scene.ended())
 }
 
 /// What a plan changes on clusters, in the order of its writes.
@@ -281,12 +271,9 @@ impl Scene {
         settled
     }
 
-    fn ended(mut self, plan: Option<PlacementPlan>) -> Ended {
+    fn ended(mut self) -> Picture {
         self.picture.bindings = self.bindings.into_values().collect();
-        Ended {
-            picture: self.picture,
-            plan,
-        }
+        self.picture
     }
 
     fn end(&self, live: &HubState, plan: &PlacementPlan, broken: &Broken) -> End {

@@ -14,7 +14,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ApplyStrategy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, Time, labels, names};
 use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
@@ -32,8 +32,12 @@ use crate::overrides::resolved::{Lists, Resolved};
 use crate::removal;
 use crate::snapshots::{Groups, LatestSnapshot};
 
-/// What was decided before the bindings.
-pub struct Decided<'a> {
+/// The former name of [`Desired`].
+#[deprecated(note = "use `Desired`")]
+pub type Decided<'a> = Desired<'a>;
+
+/// The state that the bindings should reach: which clusters get which snapshots.
+pub struct Desired<'a> {
     /// The clusters that the scheduler chose.
     pub selected: &'a [ClusterDecision],
     /// Name of the latest policy snapshot.
@@ -45,7 +49,7 @@ pub struct Decided<'a> {
 /// What all functions here go by.
 struct Inputs<'a> {
     picture: &'a Picture,
-    decided: &'a Decided<'a>,
+    desired: &'a Desired<'a>,
     /// Key of the placement.
     key: ObjectKey,
     /// Clusters that exist and don't leave.
@@ -65,6 +69,49 @@ pub struct BindingPlan {
     pub held: BTreeSet<String>,
     /// When to decide again even if nothing changes.
     pub wake_at: Option<Timestamp>,
+}
+
+impl BindingPlan {
+    /// Whether there is nothing to write.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.create.is_empty() && self.replace.is_empty() && self.delete.is_empty()
+    }
+
+    /// The bindings once everything is written, as the API server returns them.
+    #[must_use]
+    pub fn after(&self, existing: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<Binding>> {
+        let replaced: BTreeMap<String, &Binding> = self
+            .replace
+            .iter()
+            .map(|binding| (binding.name_any(), binding))
+            .collect();
+        let deleted: BTreeSet<String> = self.delete.iter().map(|b| b.name_any()).collect();
+        let changed = |live: &Arc<Binding>| {
+            let name = live.name_any();
+            let next = match replaced.get(&name) {
+                Some(next) => Arc::new(written(next, Some(live))),
+                None => Arc::clone(live),
+            };
+            if !deleted.contains(&name) {
+                return Some(next);
+            }
+            let mut next = Arc::unwrap_or_clone(next);
+            next.metadata.deletion_timestamp.get_or_insert(Time(now));
+            (!next.finalizers().is_empty()).then(|| Arc::new(next))
+        };
+        let created = self.create.iter().map(|new| Arc::new(written(new, None)));
+        existing.iter().filter_map(changed).chain(created).collect()
+    }
+}
+
+/// A binding with the generation that it gets when it is written.
+fn written(next: &Binding, live: Option<&Binding>) -> Binding {
+    let mut next = next.clone();
+    let generation = live.and_then(|live| live.metadata.generation);
+    let is_new = live.is_none_or(|live| live.spec != next.spec);
+    next.metadata.generation = Some(generation.unwrap_or_default() + i64::from(is_new));
+    next
 }
 
 /// Names of the clusters that exist and are not leaving.
@@ -147,10 +194,10 @@ impl Digests {
 
 /// Decides what to write.
 #[must_use]
-pub fn plan(picture: &Picture, decided: &Decided<'_>) -> BindingPlan {
+pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
     let inputs = &Inputs {
         picture,
-        decided,
+        desired,
         key: picture.key(),
         members: staying(&picture.clusters),
     };
@@ -194,7 +241,7 @@ struct Wanted {
 /// The bindings after the scheduler's decision. Their snapshots and overrides have not changed yet.
 fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
     let decisions: BTreeMap<&str, &ClusterDecision> = inputs
-        .decided
+        .desired
         .selected
         .iter()
         .map(|decision| (decision.cluster_name.as_str(), decision))
@@ -255,9 +302,9 @@ fn existing(
 }
 
 fn keep(inputs: &Inputs<'_>, next: &mut Binding, decision: &ClusterDecision) {
-    if next.spec.scheduling_policy_snapshot_name != inputs.decided.policy_snapshot {
+    if next.spec.scheduling_policy_snapshot_name != inputs.desired.policy_snapshot {
         inputs
-            .decided
+            .desired
             .policy_snapshot
             .clone_into(&mut next.spec.scheduling_policy_snapshot_name);
         next.spec.cluster_decision = decision.clone();
@@ -281,7 +328,7 @@ fn new_binding(inputs: &Inputs<'_>, decision: &ClusterDecision) -> Binding {
         &name,
         BindingSpec {
             state: BindingState::Scheduled,
-            scheduling_policy_snapshot_name: inputs.decided.policy_snapshot.to_owned(),
+            scheduling_policy_snapshot_name: inputs.desired.policy_snapshot.to_owned(),
             target_cluster: cluster.clone(),
             cluster_decision: decision.clone(),
             apply_strategy: Some(apply_strategy(inputs.picture.strategy())),
@@ -347,7 +394,7 @@ fn rollout_binding<'a>(
         digests.of(
             binding,
             &inputs.picture.groups,
-            inputs.decided.latest,
+            inputs.desired.latest,
             &inputs.picture.overrides,
         )
     };
@@ -360,14 +407,14 @@ fn rollout_binding<'a>(
         status: None,
     };
     retarget(
-        inputs.decided.latest,
+        inputs.desired.latest,
         &inputs.picture.overrides,
         apply,
         &mut target,
     );
     let same_content = current.is_some() && current == digest(&target);
     let same_leave = permission::granted(&binding.next) == permission::granted(&target);
-    let same_snapshot = spec.resource_snapshot_name == inputs.decided.latest.name;
+    let same_snapshot = spec.resource_snapshot_name == inputs.desired.latest.name;
     let same_lists = Lists::of(spec) == Lists::of(&target.spec);
     let quiet = windlass_rollout::touches_no_object(spec.apply_strategy.as_ref(), Some(apply));
     let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
@@ -471,7 +518,7 @@ fn apply_rolling(inputs: &Inputs<'_>, wanted: &mut [Wanted], rolling: &RollingPl
         let name = binding.next.name_any();
         if moving.contains(&name) {
             retarget(
-                inputs.decided.latest,
+                inputs.desired.latest,
                 &inputs.picture.overrides,
                 &apply,
                 &mut binding.next,

@@ -1,10 +1,13 @@
 //! The decision about one placement.
 
 pub mod bindings;
+pub mod evictions;
+pub mod open;
 pub mod picture;
 pub mod plan;
 pub mod policy;
 pub mod protection;
+mod run_facts;
 pub mod runs;
 pub mod status;
 pub mod status_copy;
@@ -12,3 +15,4 @@ pub mod status_copy;
 mod tests;
 pub mod versions;
 pub mod waiting;
+mod writes;

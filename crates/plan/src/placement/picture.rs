@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{PlacementPolicy, RolloutStrategy, RolloutStrategyType};
@@ -13,8 +14,11 @@ use windlass_render::manifest::Manifest;
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 
+use super::open::{OpenEvictions, OpenRun};
+use crate::content::Content;
 use crate::overrides::resolved::Resolved;
 use crate::packing::Places;
+use crate::selection::error::SelectError;
 use crate::snapshots::Groups;
 
 /// Number of snapshots kept if the placement does not set it.
@@ -25,14 +29,26 @@ const DEFAULT_HISTORY: i32 = 10;
 pub struct Picture {
     /// The placement.
     pub placement: Arc<Placement>,
+    /// Why it is unknown what it selects, if it is.
+    pub unselected: Option<SelectError>,
     /// What it selects, in order.
     pub manifests: Vec<Arc<Manifest>>,
     /// Hash of what it selects, as its snapshot has it or will have it.
     pub hash: Digest,
+    /// Messages about the selection: selectors that match nothing, and kinds that can't be listed.
+    pub idle: Vec<String>,
+    /// Names the objects that protection keeps although the selectors no longer match them.
+    pub kept: Option<String>,
+    /// Whether the API server confirms that the selection is up to date; none: nobody has asked it.
+    pub is_current: Option<bool>,
     /// In which parts of the latest snapshot the objects are, if that can matter ([`crate::packing::needs_places`]).
     pub places: Places,
     /// A snapshot was made a moment ago: the next one waits, and until then the old one is the latest.
     pub snapshot_waits: bool,
+    /// Why the API server rejects a new snapshot, if it does.
+    pub refused: Option<String>,
+    /// Contents of snapshots that have been read, by name; none: there is no such snapshot.
+    pub contents: BTreeMap<String, Option<Arc<Content>>>,
     /// Its resource snapshots.
     pub groups: Groups,
     /// Its policy snapshots.
@@ -41,6 +57,8 @@ pub struct Picture {
     pub bindings: Vec<Arc<Binding>>,
     /// Every member cluster of the hub.
     pub clusters: Vec<Arc<MemberCluster>>,
+    /// Names of clusters that exist but can't be read.
+    pub unreadable: BTreeSet<String>,
     /// Last heartbeats of clusters that are later than those in their statuses.
     pub heartbeats: BTreeMap<String, Timestamp>,
     /// Clusters that are unreachable.
@@ -53,8 +71,30 @@ pub struct Picture {
     pub pinned: BTreeSet<String>,
     /// Under strategy External, names of those that update runs have brought to clusters.
     pub brought: BTreeSet<String>,
+    /// Its update runs that are not over.
+    pub runs: Vec<OpenRun>,
+    /// Its evictions that are not over, and their budget.
+    pub evictions: OpenEvictions,
+    /// Whether bindings can be written.
+    pub writes: Writes,
+    /// A status was written a moment ago: the next one waits.
+    pub status_waits: bool,
+    /// What a status shows while clusters have different versions.
+    pub status_form: StatusForm,
     /// The time.
     pub now: Timestamp,
+}
+
+/// Whether the bindings that a plan changes can be written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Writes {
+    /// No write has failed, so the plan reports them as written.
+    #[default]
+    Expected,
+    /// Some could not be written. The plan reports all as they are.
+    Failed,
+    /// The same, because the API server rejects them, for this reason.
+    Rejected(String),
 }
 
 impl Picture {
@@ -63,20 +103,32 @@ impl Picture {
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {
         Self {
             placement,
+            unselected: None,
             manifests: Vec::new(),
             hash: Digest::of_bytes(b""),
+            idle: Vec::new(),
+            kept: None,
+            is_current: None,
             places: Places::new(),
             snapshot_waits: false,
+            refused: None,
+            contents: BTreeMap::new(),
             groups: Groups::default(),
             policies: Vec::new(),
             bindings: Vec::new(),
             clusters: Vec::new(),
+            unreadable: BTreeSet::new(),
             heartbeats: BTreeMap::new(),
             unreachable: BTreeSet::new(),
             unanswered: BTreeSet::new(),
             overrides: Resolved::default(),
             pinned: BTreeSet::new(),
             brought: BTreeSet::new(),
+            runs: Vec::new(),
+            evictions: OpenEvictions::default(),
+            writes: Writes::default(),
+            status_waits: false,
+            status_form: StatusForm::default(),
             now,
         }
     }

@@ -1,56 +1,152 @@
-//! The decision about one placement: from all known facts to everything that must be written, except its status.
-//! Pure: the actor executes it, and the preview shows it.
+//! The plan for one placement: a pure function from a [`Picture`] to everything that must be written. The hub carries
+//! it out in its order, and the preview shows it.
+//!
+//! If a write fails, the hub adds that to the picture, and asks for a new plan.
 
-use super::bindings::Decided;
-use super::picture::Picture;
-use super::versions::{self, SnapshotPlan};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_aggregator::Scheduling;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
+use windlass_rollout::EvictionPlan;
 use windlass_scheduler::{ClusterView, ExistingBinding, Schedule, SchedulingView, schedule};
 
-use super::bindings::BindingPlan;
+use super::bindings::{BindingPlan, Desired};
+use super::picture::{Picture, Writes};
 use super::policy::PolicyPlan;
-use super::{bindings, policy};
+use super::run_facts::RunFacts;
+use super::runs::RunsPlan;
+use super::versions::{self, SnapshotPlan};
+pub use super::writes::{Missing, PlacementPlan};
+use super::{bindings, evictions, policy, runs, status};
+use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
-/// What to write, in this order.
-#[derive(Debug)]
-pub struct PlacementPlan {
-    /// Resource snapshots; none while a new one must wait.
-    pub snapshots: Option<SnapshotPlan>,
-    /// The resource snapshot that is the latest after these writes.
-    pub latest: LatestSnapshot,
-    /// Policy snapshots.
-    pub policy: PolicyPlan,
-    /// Which clusters are selected, and why the others are not.
-    pub schedule: Schedule,
-    /// Bindings.
-    pub bindings: BindingPlan,
-}
-
-/// Decides.
+/// Decides everything.
 #[must_use]
 pub fn plan(picture: &Picture) -> PlacementPlan {
+    let mut plan = match &picture.unselected {
+        None => rollout(picture),
+        Some(_) => unchanged(picture),
+    };
+    if picture.unselected.is_none() {
+        let status = policy::decisions(picture, &plan.policy, &plan.schedule);
+        plan.policy.status = Some(status);
+    }
+    plan.runs = next_steps(picture, &plan);
+    for step in &plan.runs.steps {
+        if step.taken_over_by.is_none() {
+            runs::apply(&mut plan.bindings, &picture.bindings, &step.run, &step.plan);
+        }
+    }
+    let after = after(picture, &plan.bindings);
+    let draft = match picture.status_waits {
+        true => None,
+        false => report(&after, &plan),
+    };
+    plan.evictions = evictions::plan(&after, &plan.latest);
+    let content = draft.as_ref().and_then(|draft| draft.missing.clone());
+    plan.missing = if plan.runs.needs_current {
+        Some(Missing::Current)
+    } else if evictions::is_final(&plan.evictions) && !picture.evictions.is_budget_current {
+        Some(Missing::Budget)
+    } else {
+        content.map(Missing::Content)
+    };
+    plan.status = draft.map(|draft| draft.status);
+    plan
+}
+
+/// Decides about snapshots, clusters and bindings alone. This is what a simulation of the rollout repeats.
+#[must_use]
+pub fn rollout(picture: &Picture) -> PlacementPlan {
     let (snapshots, latest) = content(picture);
     let policy = policy::plan(picture);
     let schedule = schedule_on(picture, &policy.latest);
-    let decided = Decided {
+    let desired = Desired {
         selected: &schedule.selected,
         policy_snapshot: &policy.latest,
         latest: &latest,
     };
-    let bindings = bindings::plan(picture, &decided);
+    let bindings = bindings::plan(picture, &desired);
     PlacementPlan {
         snapshots,
         latest,
         policy,
         schedule,
+        runs: RunsPlan::default(),
         bindings,
+        status: None,
+        evictions: EvictionPlan::default(),
+        missing: None,
     }
+}
+
+/// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
+/// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
+fn unchanged(picture: &Picture) -> PlacementPlan {
+    let mut members = bindings::staying(&picture.clusters);
+    members.extend(picture.unreadable.iter().cloned());
+    PlacementPlan {
+        snapshots: None,
+        latest: picture.groups.newest().unwrap_or_default(),
+        policy: PolicyPlan::default(),
+        schedule: Schedule {
+            selected: Vec::new(),
+            unselected: Vec::new(),
+            fulfilled: true,
+            message: String::new(),
+            wake_at: None,
+            trouble: Vec::new(),
+        },
+        runs: RunsPlan::default(),
+        bindings: BindingPlan {
+            delete: bindings::of_leaving(&picture.bindings, &members),
+            ..BindingPlan::default()
+        },
+        status: None,
+        evictions: EvictionPlan::default(),
+        missing: None,
+    }
+}
+
+fn next_steps(picture: &Picture, plan: &PlacementPlan) -> RunsPlan {
+    let latest = &plan.latest;
+    let Some(why) = &picture.unselected else {
+        let policy = &plan.policy.latest;
+        return runs::plan(&RunFacts::decided(picture, &plan.schedule, policy, latest));
+    };
+    match RunFacts::undecided(picture, why, latest) {
+        Some(facts) => runs::plan(&facts),
+        None => runs::hold(picture, why),
+    }
+}
+
+/// The picture after the writes of bindings.
+fn after<'a>(picture: &'a Picture, plan: &BindingPlan) -> Cow<'a, Picture> {
+    if plan.is_empty() || picture.writes != Writes::Expected {
+        return Cow::Borrowed(picture);
+    }
+    Cow::Owned(Picture {
+        bindings: plan.after(&picture.bindings, picture.now),
+        ..picture.clone()
+    })
+}
+
+/// The status after the writes; none if there is nothing to report yet.
+fn report(after: &Picture, plan: &PlacementPlan) -> Option<status::Draft> {
+    let scheduling = match &after.unselected {
+        None => return Some(status::decided(after, plan)),
+        Some(SelectError::Pending(_)) => return None,
+        Some(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
+        Some(SelectError::Unwritten(message) | SelectError::Api { message, .. }) => {
+            Scheduling::Undecided(message)
+        }
+    };
+    Some(status::undecided(after, scheduling, plan))
 }
 
 /// The snapshots, unless a new one must wait.

@@ -6,10 +6,13 @@ use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use kube_core::ResourceExt;
+use windlass_api::conditions::{Reason, SCHEDULED, Status};
 use windlass_api::placement::PlacementPolicy;
 use windlass_api::scoped::PolicySnapshot;
-use windlass_api::snapshot::PolicySnapshotSpec;
+use windlass_api::snapshot::{PolicySnapshotSpec, PolicySnapshotStatus};
 use windlass_api::{labels, names};
+use windlass_scheduler::Schedule;
+use windlass_status::conditions::NewCondition;
 use windlass_status::kubefleet::policy_hash;
 
 /// What to write, in this order.
@@ -23,6 +26,9 @@ pub struct PolicyPlan {
     pub expired: Vec<Arc<PolicySnapshot>>,
     /// Name of the latest snapshot after these writes.
     pub latest: String,
+    /// Its status with the scheduler's decisions, for people and other tools; none if nothing was decided. The hub does
+    /// not read the decisions back.
+    pub status: Option<PolicySnapshotStatus>,
 }
 
 /// Decides what to write so that the latest snapshot contains the current policy. The hash omits the number of PickN:
@@ -98,6 +104,44 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
             .any(|gone| gone.name_any() == changed.name_any())
     });
     plan
+}
+
+/// The status of the latest policy snapshot after a plan.
+#[must_use]
+pub fn decisions(
+    picture: &Picture,
+    plan: &PolicyPlan,
+    schedule: &Schedule,
+) -> PolicySnapshotStatus {
+    let mut known = picture.policies.iter();
+    let existing = known.find(|policy| policy.name_any() == plan.latest);
+    let previous = existing.and_then(|policy| policy.status.clone());
+    let previous = previous.unwrap_or_default();
+    let (status, reason) = verdict(schedule);
+    let condition = NewCondition {
+        type_: SCHEDULED,
+        status,
+        reason: reason.as_str(),
+        message: schedule.message.clone(),
+        observed_generation: existing.map_or(Some(1), |policy| policy.metadata.generation),
+    };
+    let previous = previous.conditions.as_deref().unwrap_or_default();
+    let decisions = schedule.decisions();
+    PolicySnapshotStatus {
+        observed_crp_generation: picture.placement.metadata.generation.unwrap_or_default(),
+        conditions: Some(vec![condition.build(previous, picture.now)]),
+        cluster_decisions: (!decisions.is_empty()).then_some(decisions),
+    }
+}
+
+/// Whether the policy is fulfilled, and the reason in the condition.
+#[must_use]
+pub fn verdict(schedule: &Schedule) -> (Status, Reason) {
+    if schedule.fulfilled {
+        (Status::True, Reason::SchedulingPolicyFulfilled)
+    } else {
+        (Status::False, Reason::SchedulingPolicyUnfulfilled)
+    }
 }
 
 /// The latest generation of the placement that was decided, according to the given policy snapshots: a snapshot may

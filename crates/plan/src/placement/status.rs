@@ -1,27 +1,203 @@
 //! The status of a placement: aggregated from its bindings, and written only if it changed and not too often
 //! (docs/design.md#size-of-a-status).
 
-use super::picture::Picture;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::{
     Aggregate, AggregateView, BindingView, Budget, Mode, Scheduling, SnapshotView, StatusForm,
     aggregate, bindings_by_cluster,
 };
-use windlass_api::placement::ResourceIdentifier;
-use windlass_api::scoped::{Placement, Scope};
+use windlass_api::binding::BindingState;
+use windlass_api::conditions::{SCHEDULED, Status};
+use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
+use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
+use windlass_status::conditions::{NewCondition, find, remove, set};
 use windlass_status::defaults::rollout_type;
+use windlass_status::transitions::{DELETION_PROTECTED, placement_deletion_held};
 
-use super::bindings::Digests;
+use super::bindings::{Digests, behind};
+use super::picture::{Picture, Writes};
+use super::policy::{decided_generation, verdict};
+use super::writes::PlacementPlan;
+use crate::cluster::is_push;
+use crate::identifier::identifier;
+use crate::report_back::{self, ReportBackMode};
+use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
 /// Bytes of status per second and placement.
 const RATE: u64 = 256 * 1024;
 /// The longest time for which a status is delayed.
 const LONGEST: Duration = Duration::from_secs(10);
+/// How many clusters a note names.
+const LEFT_NAMED: usize = 5;
+
+/// A status, which may be incomplete.
+pub(super) struct Draft {
+    pub(super) status: PlacementStatus,
+    /// Name of a snapshot whose content the status shows, and that is missing in the picture.
+    pub(super) missing: Option<String>,
+}
+
+/// Snapshots whose content the next status probably shows. Reading them first saves a second plan.
+#[must_use]
+pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
+    let is_pending = matches!(picture.unselected, Some(SelectError::Pending(_)));
+    let latest = picture.groups.newest();
+    let Some(latest) = latest.filter(|_| !picture.status_waits && !is_pending) else {
+        return BTreeSet::new();
+    };
+    let shared = shared_snapshot(&picture.bindings, None, &latest).map(str::to_owned);
+    let is_stored = picture.snapshot_waits || picture.unselected.is_some();
+    shared
+        .into_iter()
+        .chain(is_stored.then_some(latest.name))
+        .collect()
+}
+
+/// The snapshot that all selected clusters use, unless it is the latest.
+fn shared_snapshot<'a>(
+    bindings: &'a [Arc<Binding>],
+    policy: Option<&str>,
+    latest: &LatestSnapshot,
+) -> Option<&'a str> {
+    let names = snapshots_in_use(bindings, policy);
+    let only = names.first().copied().filter(|_| names.len() == 1);
+    only.filter(|name| !name.is_empty() && *name != latest.name)
+}
+
+/// The status after a decision, from the bindings in the picture.
+#[must_use]
+pub(super) fn decided(picture: &Picture, plan: &PlacementPlan) -> Draft {
+    let (schedule, latest) = (&plan.schedule, &plan.latest);
+    let mut contents = Contents::of(picture);
+    let resources = match picture.snapshot_waits {
+        true => contents.get(&latest.name).unwrap_or_default(),
+        false => {
+            let manifests = picture.manifests.iter();
+            manifests.map(|manifest| identifier(manifest)).collect()
+        }
+    };
+    let others = contents.shared(Some(&plan.policy.latest), latest);
+    let decisions = schedule.selected.iter().chain(schedule.shown());
+    let decisions: Vec<ClusterDecision> = decisions.cloned().collect();
+    let mut message = vec![schedule.message.clone()];
+    message.extend(notes(picture));
+    message.extend(schedule.trouble.iter().cloned());
+    message.extend(picture.overrides.notes(&picture.bindings));
+    let refused = picture.refused.as_ref();
+    message.extend(refused.map(|why| format!("{} stays in use: {why}", latest.name)));
+    let outcome = Outcome {
+        scheduling: Scheduling::Decided {
+            fulfilled: schedule.fulfilled,
+            reason: verdict(schedule).1.as_str(),
+            message: &message.join("; "),
+        },
+        in_force: None,
+        decisions: &decisions,
+        policy_snapshot: Some(&plan.policy.latest),
+        held: &plan.bindings.held,
+        latest,
+        resources: &resources,
+        others: &others,
+        status_form: picture.status_form,
+        run: plan.runs.rolling.as_deref(),
+    };
+    let mut status = roll_up(picture, &outcome).status;
+    set_reported_back(picture, &mut status);
+    set_deletion_held(picture, &mut status);
+    Draft {
+        status,
+        missing: contents.missing,
+    }
+}
+
+/// The status while nothing can be decided: why, and the state of what runs, according to the last decision.
+#[must_use]
+pub(super) fn undecided(
+    picture: &Picture,
+    scheduling: Scheduling<'_>,
+    plan: &PlacementPlan,
+) -> Draft {
+    let (placement, latest) = (&picture.placement, &plan.latest);
+    let generation = decided_generation(&picture.policies);
+    let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
+        return Draft {
+            status: standing(placement, scheduling, picture.status_form, picture.now),
+            missing: None,
+        };
+    };
+    let mut contents = Contents::of(picture);
+    // The selection is remembered, because missing content proves nothing.
+    let resources = contents.get(&latest.name);
+    let resources = resources.unwrap_or_else(|| selected_before(placement).to_vec());
+    let others = contents.shared(None, latest);
+    let strategy = picture.strategy();
+    let known = (placement.metadata.generation == Some(generation)).then_some(strategy);
+    let held = match picture.is_external() {
+        false => behind(&picture.bindings, latest, &picture.overrides, known),
+        true => BTreeSet::new(),
+    };
+    let outcome = Outcome {
+        scheduling,
+        in_force: Some(generation),
+        decisions: &decisions_of(placement, &picture.bindings),
+        policy_snapshot: None,
+        held: &held,
+        latest,
+        resources: &resources,
+        others: &others,
+        status_form: picture.status_form,
+        run: plan.runs.rolling.as_deref(),
+    };
+    let mut status = roll_up(picture, &outcome).status;
+    set_reported_back(picture, &mut status);
+    Draft {
+        status,
+        missing: contents.missing,
+    }
+}
+
+/// The contents of snapshots that a status shows.
+struct Contents<'a> {
+    picture: &'a Picture,
+    missing: Option<String>,
+}
+
+impl<'a> Contents<'a> {
+    const fn of(picture: &'a Picture) -> Self {
+        Self {
+            picture,
+            missing: None,
+        }
+    }
+
+    /// The objects in a snapshot; none if it does not exist, or is missing in the picture.
+    fn get(&mut self, snapshot: &str) -> Option<Vec<ResourceIdentifier>> {
+        let known = self.picture.contents.get(snapshot);
+        if known.is_none() {
+            self.missing = Some(snapshot.to_owned());
+        }
+        Some(known?.as_ref()?.identifiers())
+    }
+
+    /// Under External, all selected clusters may share a snapshot that is not the latest. The status then shows its
+    /// content.
+    fn shared(
+        &mut self,
+        policy: Option<&str>,
+        latest: &LatestSnapshot,
+    ) -> HashMap<String, Vec<ResourceIdentifier>> {
+        let name = shared_snapshot(&self.picture.bindings, policy, latest);
+        let content = name.and_then(|name| Some((name.to_owned(), self.get(name)?)));
+        content.into_iter().collect()
+    }
+}
 
 /// What a status reports beside the picture.
 #[derive(Clone, Copy)]
@@ -149,4 +325,216 @@ fn size_of_rest(placement: &Placement) -> usize {
 #[must_use]
 pub fn pause_after(size: usize) -> Duration {
     Duration::from_micros(size as u64 * 1_000_000 / RATE).min(LONGEST)
+}
+
+/// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
+fn set_reported_back(picture: &Picture, status: &mut PlacementStatus) {
+    let placement = &picture.placement;
+    let type_ = report_back::condition_type(placement);
+    let list = status.conditions.get_or_insert_default();
+    let pushed = match report_back::mode_of(placement) {
+        ReportBackMode::InWorks => pushed(picture),
+        _ => Vec::new(),
+    };
+    match report_back::of_placement(placement, &picture.bindings, &pushed) {
+        None => list.retain(|condition| condition.type_ != type_),
+        Some(reported) => {
+            let condition = reported.condition(type_, placement.metadata.generation);
+            set(list, condition, picture.now);
+        }
+    }
+}
+
+/// The selected clusters in push mode.
+fn pushed(picture: &Picture) -> Vec<&str> {
+    let in_push_mode = picture.clusters.iter().filter(|cluster| is_push(cluster));
+    let in_push_mode: BTreeSet<&str> = in_push_mode
+        .filter_map(|cluster| cluster.metadata.name.as_deref())
+        .collect();
+    let bound = picture.bindings.iter();
+    bound
+        .filter(|binding| binding.spec.state == BindingState::Bound)
+        .map(|binding| binding.spec.target_cluster.as_str())
+        .filter(|cluster| in_push_mode.contains(cluster))
+        .collect()
+}
+
+/// Reports what is kept on the clusters, if anything is.
+fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
+    let type_ = placement_deletion_held(Scope::of(&*picture.placement));
+    let list = status.conditions.get_or_insert_default();
+    match &picture.kept {
+        None => drop(remove(list, type_)),
+        Some(kept) => {
+            let condition = NewCondition {
+                type_,
+                status: Status::True,
+                reason: DELETION_PROTECTED,
+                message: kept.clone(),
+                observed_generation: picture.placement.metadata.generation,
+            };
+            set(list, condition, picture.now);
+        }
+    }
+}
+
+/// The status of a placement for which only scheduling was decided.
+#[must_use]
+pub fn standing(
+    placement: &Arc<Placement>,
+    scheduling: Scheduling<'_>,
+    status_form: StatusForm,
+    now: Timestamp,
+) -> PlacementStatus {
+    let outcome = Outcome {
+        scheduling,
+        in_force: None,
+        decisions: &[],
+        policy_snapshot: None,
+        held: &BTreeSet::new(),
+        latest: &LatestSnapshot::default(),
+        resources: &[],
+        others: &HashMap::new(),
+        status_form,
+        run: None,
+    };
+    roll_up(&Picture::of(Arc::clone(placement), now), &outcome).status
+}
+
+/// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is
+/// given.
+fn counts(binding: &Binding, policy: Option<&str>) -> bool {
+    binding.metadata.deletion_timestamp.is_none()
+        && binding.spec.state != BindingState::Unscheduled
+        && policy.is_none_or(|policy| binding.spec.scheduling_policy_snapshot_name == policy)
+}
+
+/// The current decisions according to the bindings, with the last reported reasons.
+fn decisions_of(placement: &Placement, bindings: &[Arc<Binding>]) -> Vec<ClusterDecision> {
+    let entries = placement
+        .status
+        .iter()
+        .flat_map(|status| status.placement_statuses.iter().flatten());
+    let reported: HashMap<&str, &str> = entries
+        .filter_map(|entry| {
+            let conditions = entry.conditions.as_deref().unwrap_or_default();
+            let scheduled = find(conditions, SCHEDULED)?;
+            Some((entry.cluster_name.as_deref()?, scheduled.message.as_str()))
+        })
+        .collect();
+    let decision = |binding: &Arc<Binding>| {
+        let cluster = &binding.spec.target_cluster;
+        let mut decision = binding.spec.cluster_decision.clone();
+        decision.cluster_name.clone_from(cluster);
+        decision.selected = true;
+        if let Some(reason) = reported.get(cluster.as_str()) {
+            (*reason).clone_into(&mut decision.reason);
+        }
+        decision
+    };
+    let counted = bindings.iter().filter(|binding| counts(binding, None));
+    counted.map(decision).collect()
+}
+
+/// Snapshots that are used by the bindings that count, which are those of clusters that the current policy selects.
+fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> BTreeSet<&'a str> {
+    bindings
+        .iter()
+        .filter(|binding| counts(binding, policy))
+        .map(|binding| binding.spec.resource_snapshot_name.as_str())
+        .collect()
+}
+
+/// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
+/// written; under External, clusters that keep their resources although they are no longer selected.
+fn notes(picture: &Picture) -> Vec<String> {
+    let mut notes = picture.idle.clone();
+    if let Writes::Rejected(why) = &picture.writes {
+        notes.push(format!("can't write a binding: {why}"));
+    }
+    if picture.is_external() {
+        let left: BTreeSet<String> = picture
+            .bindings
+            .iter()
+            .filter(|b| b.spec.state == BindingState::Unscheduled)
+            .filter(|b| b.metadata.deletion_timestamp.is_none())
+            .map(|b| {
+                format!(
+                    "{} ({} {})",
+                    b.spec.target_cluster,
+                    b.kind_text(),
+                    b.name_any()
+                )
+            })
+            .collect();
+        if !left.is_empty() {
+            let more = left.len().saturating_sub(LEFT_NAMED);
+            let named: Vec<String> = left.into_iter().take(LEFT_NAMED).collect();
+            let tail = if more > 0 {
+                format!(" and {more} more")
+            } else {
+                String::new()
+            };
+            notes.push(format!(
+                "clusters that are no longer selected keep their resources until you delete their bindings: \
+                 {}{tail}",
+                named.join(", ")
+            ));
+        }
+    }
+    notes
+}
+
+/// The selected resources according to the status.
+#[must_use]
+pub fn selected_before(placement: &Placement) -> &[ResourceIdentifier] {
+    placement
+        .status
+        .as_ref()
+        .and_then(|status| status.selected_resources.as_deref())
+        .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::placement::RolloutStrategy;
+    use windlass_api::placement::RolloutStrategyType;
+
+    use super::*;
+
+    fn binding(cluster: &str, snapshot: &str, state: BindingState) -> Arc<Binding> {
+        let mut binding = Binding::default();
+        binding.metadata.name = Some(format!("p-{cluster}"));
+        binding.spec.target_cluster = cluster.to_owned();
+        binding.spec.resource_snapshot_name = snapshot.to_owned();
+        binding.spec.scheduling_policy_snapshot_name = "p-1".to_owned();
+        binding.spec.state = state;
+        Arc::new(binding)
+    }
+
+    #[test]
+    fn a_cluster_that_is_not_selected_any_more_does_not_count_and_is_named() {
+        let bindings = [
+            binding("a", "p-1-snapshot", BindingState::Bound),
+            binding("b", "p-0-snapshot", BindingState::Unscheduled),
+        ];
+        assert_eq!(
+            snapshots_in_use(&bindings, Some("p-1")),
+            BTreeSet::from(["p-1-snapshot"])
+        );
+        let mut placement = Placement::new("p", Default::default());
+        let notes_of = |placement: &Placement| {
+            let picture = Picture {
+                bindings: bindings.to_vec(),
+                ..Picture::of(Arc::new(placement.clone()), jiff::Timestamp::UNIX_EPOCH)
+            };
+            notes(&picture).join("; ")
+        };
+        assert_eq!(notes_of(&placement), "");
+        placement.spec.strategy = Some(RolloutStrategy {
+            type_: Some(RolloutStrategyType::External),
+            ..Default::default()
+        });
+        assert!(notes_of(&placement).contains("b (ClusterResourceBinding p-b)"));
+    }
 }

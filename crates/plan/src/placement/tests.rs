@@ -5,3 +5,4 @@ mod overrides;
 mod pending;
 mod policy;
 mod snapshots;
+mod whole;

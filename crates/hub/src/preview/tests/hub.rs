@@ -123,7 +123,6 @@ impl Hub {
             },
             exists: true,
             selection: Ok(chosen),
-            runs: Vec::new(),
             pending: Vec::new(),
             meant: Vec::new(),
             filter: ApiFilter::default(),

@@ -12,12 +12,12 @@ use windlass_api::scoped::Binding;
 use windlass_api::{Condition, Time};
 use windlass_plan::placement::bindings::Digests;
 use windlass_plan::placement::plan::{PlacementPlan, plan};
+use windlass_plan::placement::policy::verdict;
 use windlass_plan::placement::status::{Outcome, roll_up};
 use windlass_scheduler::MAX_DECISIONS;
 
 use super::super::{End, Fate, Kind, preview};
 use super::hub::*;
-use crate::placement::status::verdict;
 
 const MANY: usize = 1500;
 const ZONES: [&str; 5] = ["north", "east", "south", "west", "sea"];

@@ -19,7 +19,7 @@ use windlass_api::{Condition, IntOrString, Time, labels};
 use super::overrides::say_refused;
 use crate::binding_status::kept::VERSION_KEPT;
 use crate::overrides::resolved::Resolved;
-use crate::placement::bindings::{BindingPlan, Decided, digest_of, of_leaving, plan, staying};
+use crate::placement::bindings::{BindingPlan, Desired, digest_of, of_leaving, plan, staying};
 use crate::placement::picture::Picture;
 use crate::render::Refusal;
 use crate::snapshots::{Groups, LatestSnapshot};
@@ -78,12 +78,12 @@ impl Fleet {
             overrides: self.overrides.clone(),
             ..Picture::of(Arc::new(placement), NOW)
         };
-        let decided = Decided {
+        let desired = Desired {
             selected: &selected,
             policy_snapshot: "p-0",
             latest: &self.latest,
         };
-        plan(&picture, &decided)
+        plan(&picture, &desired)
     }
 
     pub fn carry_out(&mut self) -> BindingPlan {

@@ -1,0 +1,296 @@
+//! Reads everything that the decision about a placement depends on.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use windlass_api::ObjectKey;
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
+use windlass_api::scoped::Placement;
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::packing::{Places, needs_places};
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::{self, Missing, PlacementPlan};
+use windlass_plan::placement::runs::wants_latest;
+use windlass_plan::placement::status::{contents_shown, selected_before};
+use windlass_plan::placement::status_copy::trouble;
+use windlass_plan::selection::error::SelectError;
+use windlass_plan::selection::outcome::Selection;
+use windlass_plan::snapshots::{Group, Groups};
+use windlass_rollout::run::is_initialized;
+
+use super::actor::Actor;
+use super::state::State;
+use crate::caches::BY_PLACEMENT;
+use crate::observe::rolled_up;
+use crate::select::Known;
+
+/// How often to check whether an unreadable object still exists, because no watch reports it.
+const UNREADABLE_AGAIN: Duration = Duration::from_secs(60);
+/// How long an Addon may take to write its render before its placements report that they wait for it.
+const WRITING: Duration = Duration::from_secs(3);
+/// When to ask again for what the status should show if the API server did not answer.
+const CONTENT_RETRY: Duration = Duration::from_secs(5);
+
+impl Actor {
+    /// Reads the picture.
+    pub(super) async fn read(&self, placement: &Arc<Placement>) -> State {
+        let key = ObjectKey::of(&**placement);
+        if let Some(message) = self.world.unreadable(&key) {
+            let mut state = self.begin(placement);
+            // Some bindings may be missing, so the runs wait.
+            hold_runs(&mut state.picture);
+            state.timers.push(UNREADABLE_AGAIN);
+            self.keep_decision(&mut state, lasting(message)).await;
+            return state;
+        }
+        // Selecting can take many requests. It comes first, so that the rest of the picture is recent.
+        let known = self.select(placement).await;
+        let mut state = self.begin(placement);
+        self.read_new_runs(&mut state).await;
+        if !matches!(known.outcome, Err(SelectError::Pending(_))) {
+            state.timers.extend(known.wait());
+        }
+        match known.outcome {
+            Ok(found) => {
+                if let Some(mut memory) = self.memory.get_mut(&key) {
+                    memory.unwritten_since = None;
+                }
+                self.compare_generations(placement, &found);
+                if let Err(error) = self.add_selection(&mut state, found).await {
+                    self.abort(&mut state, error).await;
+                }
+            }
+            Err(error) => self.keep_decision(&mut state, error).await,
+        }
+        for name in contents_shown(&state.picture) {
+            self.add(&mut state, &Missing::Content(name)).await;
+        }
+        state
+    }
+
+    /// Reads everything that the caches have.
+    pub(super) fn begin(&self, placement: &Arc<Placement>) -> State {
+        let mut picture = Picture::of(Arc::clone(placement), clock::now());
+        let key = picture.key();
+        self.refresh(&mut picture);
+        picture.runs = self.open_runs(&key);
+        picture.clusters = self.world.clusters.list();
+        let unreadable = self.world.clusters.unreadable().into_iter();
+        picture.unreadable = unreadable.map(|cluster| cluster.key.name).collect();
+        picture.status_form = self.status_form;
+        let status_wait = self.status_held(&key);
+        picture.status_waits = status_wait.is_some();
+        let evictions_wait = self.add_evictions(&mut picture);
+        State {
+            picture,
+            selected: None,
+            timers: status_wait.into_iter().chain(evictions_wait).collect(),
+            failure: None,
+            aborted: None,
+            is_rejected: false,
+        }
+    }
+
+    /// Plans. If the plan needs a fact that costs a request, reads that fact and plans again.
+    pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
+        loop {
+            let plan = plan::plan(&state.picture);
+            let Some(missing) = &plan.missing else {
+                if plan.status.is_some() {
+                    rolled_up();
+                }
+                return plan;
+            };
+            self.add(state, missing).await;
+        }
+    }
+
+    async fn add(&self, state: &mut State, missing: &Missing) {
+        let key = state.picture.key();
+        match missing {
+            Missing::Content(name) => {
+                let content = ObjectKey::namespaced(&key.namespace, name);
+                let content = self.contents.get(&content).await;
+                let content = content.unwrap_or_else(|error| {
+                    // While nothing can be decided, the status still reports why.
+                    state.picture.status_waits |= state.picture.unselected.is_none();
+                    state.timers.push(CONTENT_RETRY);
+                    tracing::debug!(%error, "can't read a snapshot that the status shows");
+                    None
+                });
+                state.picture.contents.insert(name.clone(), content);
+            }
+            Missing::Current => {
+                let found = state.selected.as_ref();
+                // Protected objects no longer exist on the API server, so a run would wait for them.
+                let found = found.map(|selected| &selected.found.manifests[..]);
+                let is_current = self.resources.is_current(&key, found.unwrap_or_default());
+                let is_current = is_current.await.unwrap_or_else(|error| {
+                    state.fail("can't check whether the selection is up to date", error);
+                    false
+                });
+                state.picture.is_current = Some(is_current);
+            }
+            Missing::Budget => match self.writer.get::<Budget>(None, &key.name).await {
+                Ok(budget) => {
+                    state.picture.evictions.budget = budget.map(Arc::new);
+                    state.picture.evictions.is_budget_current = true;
+                }
+                Err(error) => {
+                    state.picture.evictions = Default::default();
+                    state.fail("can't read a disruption budget", error);
+                }
+            },
+        }
+    }
+
+    /// Nothing can be decided, for this reason. Adds what the report about the last decision needs.
+    pub(super) async fn keep_decision(&self, state: &mut State, why: SelectError) {
+        let picture = &mut state.picture;
+        if matches!(why, SelectError::Unwritten(_))
+            && let Some(pause) = self.is_being_written(&picture.key())
+        {
+            state.timers.push(pause);
+            picture.status_waits = true;
+        }
+        let has_no_status = picture.status_waits || matches!(why, SelectError::Pending(_));
+        picture.unselected = Some(why);
+        if has_no_status && picture.runs.is_empty() && picture.evictions.all.is_empty() {
+            return;
+        }
+        let Some(latest) = picture.groups.newest() else {
+            return;
+        };
+        match self.overrides(picture, None, Some(&latest.name)).await {
+            Ok(overrides) => picture.overrides = overrides,
+            Err(error) => {
+                tracing::debug!(%error, "can't determine the current versions");
+                picture.groups = Groups::default();
+                picture.evictions = Default::default();
+                hold_runs(picture);
+                state.timers.push(CONTENT_RETRY);
+            }
+        }
+    }
+
+    /// A request that the decision needs has failed, so the last decision stays in force. The status reports a
+    /// rejection. After any other error, only evictions and leaving clusters continue until the retry.
+    pub(super) async fn abort(&self, state: &mut State, error: ApiError) {
+        let why = lasting(error.message().to_owned());
+        if matches!(error, ApiError::Rejected(_)) {
+            state.is_rejected = true;
+        } else {
+            state.picture.status_waits = true;
+            state.picture.runs.clear();
+            state.aborted = Some(error);
+        }
+        self.keep_decision(state, why).await;
+    }
+
+    /// Adds what the placement selects, and how its snapshots contain it.
+    async fn add_selection(
+        &self,
+        state: &mut State,
+        found: Arc<Selection>,
+    ) -> Result<(), ApiError> {
+        let picture = &mut state.picture;
+        let key = picture.key();
+        let selected = self.protect(&picture.placement, found).await?;
+        let selection = Arc::clone(&selected.selection);
+        let latest = picture.groups.latest().map(|(_, group)| group);
+        let stands = latest.and_then(Group::name);
+        let hash = self.resources.hash_in(&key, latest, &selection).await?;
+        let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
+        // If an update run needs the latest content, its snapshot does not wait.
+        let mut runs = picture.runs.iter();
+        let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
+        let wait = self
+            .pause(&key)
+            .filter(|_| changed && stands.is_some() && !is_due);
+        picture.places = match latest {
+            Some(group)
+                if changed
+                    && wait.is_none()
+                    && needs_places(&selection.manifests, group.parts.len()) =>
+            {
+                self.contents.places(group).await?
+            }
+            _ => Places::new(),
+        };
+        let earlier = stands.as_deref().filter(|_| wait.is_some());
+        picture.overrides = self.overrides(picture, Some(&selection), earlier).await?;
+        picture.heartbeats = self.members.heartbeats(&picture.clusters);
+        picture.manifests.clone_from(&selection.manifests);
+        picture.hash = hash;
+        picture.idle.clone_from(&selection.idle);
+        picture.kept.clone_from(&selected.kept);
+        picture.snapshot_waits = wait.is_some();
+        picture.refused = self.refused(&key, None, wait.is_some());
+        state.timers.extend(wait);
+        state.selected = Some(selected);
+        Ok(())
+    }
+
+    /// Reads the parts of the picture that the writes of a reconcile change.
+    pub(super) fn refresh(&self, picture: &mut Picture) {
+        let key = picture.key();
+        picture.groups = self.world.groups_of(&key);
+        picture.policies = self.world.policies.under(BY_PLACEMENT, &key);
+        picture.bindings = self.world.bindings_of(&key);
+        picture.unreachable = self.members.unreachable(&picture.bindings);
+        picture.unanswered = self.unanswered(&key, &picture.bindings);
+        picture.pinned = self.world.runs.pinned(&key);
+        if picture.is_external() {
+            picture.brought = self.world.runs.brought(&key);
+        }
+    }
+
+    /// The resources that the placement selects, if its selectors are usable.
+    async fn select(&self, placement: &Placement) -> Known {
+        if let Some(message) = trouble(placement, self.copied_to(placement).as_deref()) {
+            return Known {
+                outcome: Err(SelectError::User(message)),
+                again: None,
+            };
+        }
+        let selectors = &placement.spec.resource_selectors;
+        let key = ObjectKey::of(placement);
+        let before = selected_before(placement);
+        let groups = self.world.groups_of(&key);
+        self.resources
+            .selected(&key, selectors, before, groups.renders())
+            .await
+    }
+
+    /// How long an Addon may still take to write its render before the status reports it; none: it has taken too
+    /// long.
+    fn is_being_written(&self, placement: &ObjectKey) -> Option<Duration> {
+        let now = clock::monotonic();
+        let mut memory = self.memory.entry(placement.clone()).or_default();
+        let since = *memory.unwritten_since.get_or_insert(now);
+        drop(memory);
+        let left = WRITING.saturating_sub(now.saturating_duration_since(since));
+        (!left.is_zero()).then_some(left)
+    }
+
+    /// How long a new snapshot must wait. If changes are rare, it is made at once (see [`Debounce`]).
+    pub(super) fn pause(&self, placement: &ObjectKey) -> Option<Duration> {
+        let debounce = self.memory.get(placement)?.debounce?;
+        debounce.wait(clock::monotonic())
+    }
+}
+
+/// A reason for not deciding that an early retry does not change.
+pub(super) const fn lasting(message: String) -> SelectError {
+    SelectError::Api {
+        message,
+        retry: false,
+    }
+}
+
+/// The update runs of a placement take no step now.
+fn hold_runs(picture: &mut Picture) {
+    for open in &mut picture.runs {
+        open.is_stuck = true;
+    }
+}

@@ -1,0 +1,30 @@
+//! The state of one reconcile of a placement.
+
+use std::time::Duration;
+
+use windlass_cluster::ApiError;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::protection::Protected;
+
+/// The picture of a reconcile, and when the next one is due.
+pub(super) struct State {
+    pub(super) picture: Picture,
+    /// What the selectors find, and what protection adds; none if that is unknown.
+    pub(super) selected: Option<Protected>,
+    /// When to reconcile again even if nothing changes, for each reason.
+    pub(super) timers: Vec<Duration>,
+    /// The first failed request that the reconcile could continue without.
+    pub(super) failure: Option<ApiError>,
+    /// The failed request that the reconcile could not continue without.
+    pub(super) aborted: Option<ApiError>,
+    /// The API server rejects the decisions, so the status reports why they don't apply.
+    pub(super) is_rejected: bool,
+}
+
+impl State {
+    /// Records a failed request. The reconcile continues without its result, and is then retried.
+    pub(super) fn fail(&mut self, what: &str, error: ApiError) {
+        tracing::warn!(error = error.message(), "{what}");
+        self.failure.get_or_insert(error);
+    }
+}

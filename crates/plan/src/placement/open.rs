@@ -1,0 +1,40 @@
+//! Update runs and evictions of a placement that are not over.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use windlass_api::eviction::{
+    ClusterResourcePlacementDisruptionBudget as Budget,
+    ClusterResourcePlacementEviction as Eviction,
+};
+use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
+
+use crate::overrides::resolved::Resolved;
+
+/// An update run that is not over.
+#[derive(Clone, Debug)]
+pub struct OpenRun {
+    /// The run.
+    pub run: Arc<UpdateRun>,
+    /// The approval requests that matter for it.
+    pub requests: Vec<Arc<ApprovalRequest>>,
+    /// Its strategy, if that exists and the run still has to read it.
+    pub strategy: Option<UpdateStrategy>,
+    /// What overrides do to the snapshot that it names; none: it rolls out the latest one.
+    pub overrides: Option<Resolved>,
+    /// It takes no step now, because its status can't be written.
+    pub is_stuck: bool,
+}
+
+/// The evictions of a placement that are not over, and what decides about them.
+#[derive(Clone, Debug, Default)]
+pub struct OpenEvictions {
+    /// The evictions.
+    pub all: Vec<Arc<Eviction>>,
+    /// UIDs of the bindings that were deleted for earlier evictions.
+    pub evicted: BTreeSet<String>,
+    /// The disruption budget of the placement.
+    pub budget: Option<Arc<Budget>>,
+    /// Whether the API server has just returned this budget. A cache may miss a budget that is older than an eviction.
+    pub is_budget_current: bool,
+}

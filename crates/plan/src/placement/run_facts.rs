@@ -1,0 +1,391 @@
+//! The facts that the update runs of a placement need.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
+use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::conditions::{RunCondition, Stage, Status};
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::ApplyStrategy;
+use windlass_api::placement::RolloutStrategyType;
+use windlass_api::run::{MembershipChanges, UpdateRunStatus};
+use windlass_api::scoped::{ApprovalRequest, Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::{Condition, labels, names};
+use windlass_rollout::run::{
+    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, advance, init, is_initialized,
+};
+use windlass_scheduler::Schedule;
+use windlass_status::conditions::is_true;
+use windlass_status::defaults::rollout_type;
+use windlass_status::freshness;
+use windlass_status::freshness::{Freshness, lag};
+use windlass_status::processing::reachable_since;
+use windlass_status::ready::{Facts, Readiness, classify};
+
+use super::bindings::{Digests, apply_strategy, staying};
+use super::picture::Picture;
+use super::policy;
+use crate::overrides::resolved::{Lists, Resolved};
+use crate::selection::error::SelectError;
+use crate::snapshots::LatestSnapshot;
+
+/// The facts for the runs of a placement.
+pub struct RunFacts<'a> {
+    /// The placement.
+    pub picture: &'a Picture,
+    /// Whether the clusters that the placement selects are known.
+    pub is_settled: bool,
+    /// These clusters; while they are not known, the clusters that have a binding.
+    pub selected: BTreeSet<&'a str>,
+    /// Why the policy is not fulfilled, if it is not.
+    pub unfulfilled: Option<&'a str>,
+    /// Why the latest snapshot may have outdated content, if that is possible: no run starts with it.
+    pub outdated: Option<String>,
+    /// Whether runs can start. They can't if the selection will be known in a moment.
+    pub may_begin: bool,
+    /// Index of the latest policy snapshot.
+    pub policy_index: String,
+    /// The latest resource snapshot.
+    pub latest: &'a LatestSnapshot,
+}
+
+impl<'a> RunFacts<'a> {
+    /// Of a placement whose clusters are selected. `policy_snapshot`: the name of the latest one.
+    #[must_use]
+    pub fn decided(
+        picture: &'a Picture,
+        schedule: &'a Schedule,
+        policy_snapshot: &str,
+        latest: &'a LatestSnapshot,
+    ) -> Self {
+        let index = names::snapshot_index(&picture.key().name, policy_snapshot);
+        let chosen = schedule.selected.iter();
+        Self {
+            picture,
+            is_settled: true,
+            selected: chosen.map(|decision| &*decision.cluster_name).collect(),
+            unfulfilled: (!schedule.fulfilled).then_some(schedule.message.as_str()),
+            outdated: outdated(picture),
+            may_begin: true,
+            policy_index: index.map(|index| index.to_string()).unwrap_or_default(),
+            latest,
+        }
+    }
+
+    /// Of a placement whose selection is unknown: content and clusters of its runs are fixed, so stopping a run,
+    /// approving it or rolling it back does not depend on a broken selector. None if nothing was decided before.
+    #[must_use]
+    pub fn undecided(
+        picture: &'a Picture,
+        why: &SelectError,
+        latest: &'a LatestSnapshot,
+    ) -> Option<Self> {
+        let policy_index = policy::latest_index(&picture.policies)?;
+        let members = staying(&picture.clusters);
+        let chosen = picture.bindings.iter().filter(|binding| {
+            binding.metadata.deletion_timestamp.is_none()
+                && binding.spec.state != BindingState::Unscheduled
+                && members.contains(&binding.spec.target_cluster)
+        });
+        (!latest.name.is_empty()).then(|| Self {
+            picture,
+            is_settled: false,
+            selected: chosen.map(|b| b.spec.target_cluster.as_str()).collect(),
+            unfulfilled: None,
+            outdated: Some(format!("can't determine what the placement selects: {why}")),
+            may_begin: is_final(why),
+            policy_index: policy_index.to_string(),
+            latest,
+        })
+    }
+
+    /// Index of the snapshot that a run brings, if that exists.
+    #[must_use]
+    pub fn index_for(&self, run: &UpdateRun) -> Option<u64> {
+        match named_index(run) {
+            None => (!self.latest.name.is_empty()).then_some(self.latest.index),
+            Some(text) => text
+                .parse()
+                .ok()
+                .filter(|index| self.indexes().contains(index)),
+        }
+    }
+
+    /// Indexes of the snapshots that exist when the runs are written. The same plan may create the latest one.
+    fn indexes(&self) -> Vec<u64> {
+        let mut known = self.picture.groups.complete();
+        if !self.latest.name.is_empty() && !known.contains(&self.latest.index) {
+            known.push(self.latest.index);
+        }
+        known
+    }
+}
+
+/// Why no run can start with the latest snapshot.
+fn outdated(picture: &Picture) -> Option<String> {
+    if let Some(why) = &picture.refused {
+        Some(format!("the selected resources can't be stored: {why}"))
+    } else if picture.snapshot_waits {
+        Some("Waiting for a snapshot of the selected resources".to_owned())
+    } else if picture.is_current == Some(false) {
+        let why = "Waiting for the hub to see the latest version of the selected resources";
+        Some(why.to_owned())
+    } else {
+        None
+    }
+}
+
+/// Whether somebody has to act before the selection is known. Otherwise the hub knows it in a moment.
+pub fn is_final(why: &SelectError) -> bool {
+    !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_))
+}
+
+/// The snapshot index in a run's spec; none: the run brings the latest snapshot.
+#[must_use]
+pub fn named_index(run: &UpdateRun) -> Option<&str> {
+    let index = run.spec.resource_snapshot_index.as_deref();
+    index.filter(|index| !index.is_empty())
+}
+
+/// Whether a run rolls out the latest snapshot.
+#[must_use]
+pub fn wants_latest(run: &UpdateRun) -> bool {
+    named_index(run).is_none()
+}
+
+/// The bindings and clusters of a placement, in the form that its runs need.
+pub struct Views<'a> {
+    pub(super) facts: &'a RunFacts<'a>,
+    bindings: Vec<RunBinding<'a>>,
+    members: Vec<Member<'a>>,
+    apply: ApplyStrategy,
+}
+
+impl<'a> Views<'a> {
+    /// Made once for all runs.
+    #[must_use]
+    pub fn of(facts: &'a RunFacts<'a>) -> Self {
+        Self {
+            bindings: bindings_for_runs(facts),
+            members: members(&facts.picture.clusters),
+            apply: apply_strategy(facts.picture.strategy()),
+            facts,
+        }
+    }
+
+    /// Initializes a run, or says what it waits for. `overrides` are about the snapshot that it brings.
+    #[must_use]
+    pub fn initialize(
+        &self,
+        run: &UpdateRun,
+        strategy: Option<&UpdateStrategy>,
+        overrides: &Resolved,
+    ) -> Init {
+        let (facts, picture) = (self.facts, self.facts.picture);
+        let unfit = unfit(&picture.placement);
+        let known = facts.indexes();
+        let index = facts.index_for(run);
+        let waits = facts
+            .outdated
+            .as_ref()
+            .filter(|_| wants_latest(run) || !facts.is_settled)
+            .cloned()
+            .or_else(|| unresolved(overrides, &facts.selected, &picture.bindings))
+            .or_else(|| unknown_strategy(run, strategy, picture.now))
+            .or_else(|| unfulfilled(run, facts));
+        let view = InitView {
+            run,
+            unfit: unfit.as_deref(),
+            waits: waits.as_deref(),
+            strategy: strategy.map(|strategy| &strategy.spec),
+            apply_strategy: &self.apply,
+            policy_index: &facts.policy_index,
+            unfulfilled: facts.unfulfilled,
+            snapshot: index.map_or(Snapshot::Missing(&known), Snapshot::Found),
+            members: &self.members,
+            selected: &facts.selected,
+            bindings: &self.bindings,
+            overrides: &|cluster| {
+                let lists = lists(overrides, cluster);
+                (lists.cluster, lists.namespaced)
+            },
+        };
+        init(&view, picture.now)
+    }
+
+    /// The next step of a run.
+    #[must_use]
+    pub fn advance(
+        &self,
+        run: &UpdateRun,
+        requests: &[Arc<ApprovalRequest>],
+        superseded_by: Option<&str>,
+    ) -> RunPlan {
+        let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
+        let unfit = unfit(&self.facts.picture.placement);
+        let view = RunView {
+            run,
+            bindings: &self.bindings,
+            requests: &requests,
+            members: &self.members,
+            selected: &self.facts.selected,
+            is_settled: self.facts.is_settled,
+            policy_index: &self.facts.policy_index,
+            apply_strategy: &self.apply,
+            unfit: unfit.as_deref(),
+            superseded_by,
+        };
+        advance(&view, self.facts.picture.now)
+    }
+}
+
+/// How long after a run the objects that it refers to may still be created.
+const GRACE: SignedDuration = SignedDuration::from_secs(10);
+
+/// Why a placement can't have update runs.
+pub fn unfit(placement: &Placement) -> Option<String> {
+    let name = placement.name_any();
+    match rollout_type(placement.spec.strategy.as_ref()) {
+        RolloutStrategyType::External => None,
+        RolloutStrategyType::RollingUpdate => Some(format!(
+            "placement {name} does not have strategy type External, so the hub rolls it out itself"
+        )),
+    }
+}
+
+/// What a run must wait for: versions of overrides that have no snapshot yet.
+pub fn unresolved(
+    overrides: &Resolved,
+    selected: &BTreeSet<&str>,
+    bindings: &[Arc<Binding>],
+) -> Option<String> {
+    let waits = selected.iter().any(|cluster| overrides.waits(&on(cluster)));
+    waits.then(|| {
+        let notes = overrides.notes(bindings).join("; ");
+        format!("Waiting for the snapshots of overrides: {notes}")
+    })
+}
+
+/// The status of a run that ends now, for that reason.
+pub fn ended(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
+    if is_initialized(run) {
+        windlass_rollout::run::fail(run, why, now)
+    } else {
+        windlass_rollout::run::refuse(run, why, now)
+    }
+}
+
+/// Whether a status says that the run is initialized.
+#[must_use]
+pub fn is_initialized_by(status: &UpdateRunStatus) -> bool {
+    let list = status.conditions.as_deref().unwrap_or_default();
+    is_true(list, RunCondition::Initialized.as_str())
+}
+
+/// Until when the objects that a run refers to may still be created, as with one `kubectl apply` of all of them.
+pub fn grace(run: &UpdateRun) -> Option<Timestamp> {
+    let created = run.metadata.creation_timestamp.as_ref()?.0;
+    created.checked_add(GRACE).ok()
+}
+
+/// Why a run waits for its strategy, if it may still be created.
+#[must_use]
+pub fn unknown_strategy(
+    run: &UpdateRun,
+    strategy: Option<&UpdateStrategy>,
+    now: Timestamp,
+) -> Option<String> {
+    let is_early = grace(run).is_some_and(|end| end > now);
+    (strategy.is_none() && is_early).then(|| {
+        let name = &run.spec.staged_rollout_strategy_name;
+        format!("Waiting for strategy {name}, which does not exist yet")
+    })
+}
+
+/// The policy may be fulfilled in a moment. Only a strict run ends because of it, as KubeFleet's runs do.
+pub fn unfulfilled(run: &UpdateRun, facts: &RunFacts<'_>) -> Option<String> {
+    let why = facts.unfulfilled?;
+    let is_strict = run.spec.membership_changes == Some(MembershipChanges::Fail);
+    (!is_strict).then(|| format!("Waiting for the placement's policy to be fulfilled: {why}"))
+}
+
+/// The spec of a binding to a cluster, as far as overrides go.
+#[must_use]
+pub fn on(cluster: &str) -> BindingSpec {
+    BindingSpec {
+        target_cluster: cluster.to_owned(),
+        ..BindingSpec::default()
+    }
+}
+
+/// The bindings in the form that runs need.
+pub fn bindings_for_runs<'a>(facts: &RunFacts<'a>) -> Vec<RunBinding<'a>> {
+    let picture = facts.picture;
+    let (live, clusters) = (&picture.bindings, &picture.clusters);
+    let mut digests = Digests::default();
+    // A hub that has just started has no connections yet. The clusters' last written status still applies.
+    let well: HashSet<&str> = clusters
+        .iter()
+        .filter(|cluster| reachable_since(cluster).is_some())
+        .filter_map(|cluster| cluster.metadata.name.as_deref())
+        .collect();
+    let mut view = |binding: &'a Arc<Binding>| {
+        let desired = digests.of(binding, &picture.groups, facts.latest, &picture.overrides);
+        let facts = Facts {
+            binding,
+            desired_digest: desired,
+            unreachable: picture.is_unknown(&binding.spec.target_cluster),
+            unavailable_period: SignedDuration::ZERO,
+        };
+        let unheard = facts.unreachable && well.contains(binding.spec.target_cluster.as_str());
+        let annotations = binding.metadata.annotations.as_ref();
+        let fresh = Freshness::of(binding, desired);
+        RunBinding {
+            name: binding.metadata.name.as_deref().unwrap_or_default(),
+            spec: &binding.spec,
+            deleting: binding.metadata.deletion_timestamp.is_some(),
+            moved_by: annotations
+                .and_then(|all| all.get(labels::MOVED_BY_RUN))
+                .map(String::as_str),
+            unheard,
+            readiness: match classify(&facts, picture.now) {
+                Readiness::Unreachable if unheard => Readiness::InProgress,
+                Readiness::Unreachable => Readiness::Unreachable,
+                // If the spec goes A → B → A, an old report about A does not count.
+                _ if lag(binding) != 0 => Readiness::InProgress,
+                reported => reported,
+            },
+            why: first_trouble(binding, fresh),
+        }
+    };
+    live.iter().map(&mut view).collect()
+}
+
+/// The override snapshots that a binding to a cluster refers to.
+#[must_use]
+pub fn lists(overrides: &Resolved, cluster: &str) -> Lists {
+    overrides.lists(&on(cluster))
+}
+
+/// The clusters that exist and are not leaving.
+pub fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
+    let staying = clusters
+        .iter()
+        .filter(|cluster| cluster.metadata.deletion_timestamp.is_none());
+    staying
+        .map(|cluster| Member {
+            name: cluster.metadata.name.as_deref().unwrap_or_default(),
+            labels: cluster.labels(),
+        })
+        .collect()
+}
+
+/// The first condition about the current version that is not True.
+pub fn first_trouble(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+    let stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
+    stages
+        .filter_map(|stage| freshness::condition(binding, fresh, stage))
+        .find(|condition| condition.status != Status::True.as_str())
+}

@@ -1,0 +1,95 @@
+//! One plan covers snapshots, runs, bindings and the status, so its later parts must count on its earlier writes.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::placement::open::OpenRun;
+use crate::placement::picture::{Picture, Writes};
+use crate::placement::plan::{Missing, PlacementPlan, plan};
+use crate::placement::runs::is_initialized_by;
+use crate::selection::error::SelectError;
+
+const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+
+fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+/// A new placement, and one healthy cluster.
+fn picture(strategy: &str) -> Picture {
+    let conditions = ["Joined", "Healthy"].map(|type_| {
+        json!({"type": type_, "status": "True", "reason": "R", "message": "", "lastTransitionTime": NOW})
+    });
+    let cluster = json!({"metadata": {"name": "east"}, "spec": {"identity": {"kind": "User", "name": "x"}},
+        "status": {"agentStatus": [{"type": "MemberAgent", "lastReceivedHeartbeat": NOW, "conditions": conditions}]}});
+    let placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1},
+        "spec": {"resourceSelectors": [], "strategy": {"type": strategy}}});
+    Picture {
+        clusters: vec![Arc::new(parse(cluster))],
+        ..Picture::of(Arc::new(parse(placement)), NOW)
+    }
+}
+
+/// The same with a new run.
+fn with_run(index: Option<&str>) -> Picture {
+    let run = json!({"metadata": {"name": "first", "uid": "r", "generation": 1}, "spec": {"placementName": "web",
+        "resourceSnapshotIndex": index, "stagedRolloutStrategyName": "all", "state": "Run"}});
+    let strategy = json!({"metadata": {"name": "all"}, "spec": {"stages": [{"name": "all", "labelSelector": {}}]}});
+    let mut picture = picture("External");
+    picture.runs.push(OpenRun {
+        run: Arc::new(parse(run)),
+        requests: Vec::new(),
+        strategy: Some(parse(strategy)),
+        overrides: None,
+        is_stuck: false,
+    });
+    picture
+}
+
+fn starts(plan: &PlacementPlan) -> bool {
+    is_initialized_by(&plan.runs.steps[0].plan.status)
+}
+
+#[test]
+fn a_run_can_name_the_snapshot_that_the_same_plan_creates() {
+    for (index, expected) in [("0", true), ("1", false)] {
+        let plan = plan(&with_run(Some(index)));
+        assert_eq!((starts(&plan), plan.missing), (expected, None), "{index}");
+    }
+}
+
+#[test]
+fn a_run_starts_with_the_latest_snapshot_only_if_that_is_up_to_date() {
+    let mut picture = with_run(None);
+    assert_eq!(plan(&picture).missing, Some(Missing::Current));
+    for is_current in [true, false] {
+        picture.is_current = Some(is_current);
+        let plan = plan(&picture);
+        assert_eq!((starts(&plan), plan.missing), (is_current, None));
+    }
+}
+
+#[test]
+fn the_status_counts_new_bindings_unless_their_writes_fail() {
+    let mut picture = picture("RollingUpdate");
+    let first = plan(&picture);
+    assert_eq!(first.bindings.create.len(), 1);
+    picture.writes = Writes::Failed;
+    assert_ne!(plan(&picture).status, first.status);
+    picture.bindings = first.bindings.after(&[], NOW);
+    assert_eq!(plan(&picture).status, first.status);
+}
+
+#[test]
+fn while_the_selection_is_unknown_only_bindings_of_leaving_clusters_change() {
+    let mut picture = picture("RollingUpdate");
+    picture.bindings = plan(&picture).bindings.after(&[], NOW);
+    picture.unselected = Some(SelectError::User("no such kind".to_owned()));
+    let held = plan(&picture);
+    assert!(held.snapshots.is_none() && held.policy.create.is_none() && held.bindings.is_empty());
+    picture.clusters.clear();
+    assert_eq!(plan(&picture).bindings.delete, picture.bindings);
+}

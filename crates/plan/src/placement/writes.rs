@@ -1,0 +1,60 @@
+//! The result of planning a placement: everything to write.
+
+use jiff::Timestamp;
+use windlass_api::placement::PlacementStatus;
+use windlass_rollout::EvictionPlan;
+use windlass_scheduler::Schedule;
+
+use super::bindings::BindingPlan;
+use super::policy::PolicyPlan;
+use super::runs::RunsPlan;
+use super::versions::SnapshotPlan;
+use crate::snapshots::LatestSnapshot;
+
+/// What to write, in this order. Each prefix of the writes is a valid state.
+#[derive(Debug)]
+pub struct PlacementPlan {
+    /// Resource snapshots; none while a new one must wait.
+    pub snapshots: Option<SnapshotPlan>,
+    /// The resource snapshot that is the latest after these writes.
+    pub latest: LatestSnapshot,
+    /// Policy snapshots.
+    pub policy: PolicyPlan,
+    /// Which clusters are selected, and why the others are not.
+    pub schedule: Schedule,
+    /// Update runs. A run records each step before its bindings change.
+    pub runs: RunsPlan,
+    /// Bindings, with the changes of update runs.
+    pub bindings: BindingPlan,
+    /// The status after these writes; none while it must wait.
+    pub status: Option<PlacementStatus>,
+    /// Evictions.
+    pub evictions: EvictionPlan,
+    /// A fact that is missing in the picture. The plan is valid only if this is none.
+    pub missing: Option<Missing>,
+}
+
+/// A fact that a plan depends on. It costs a request, so the hub reads it only when a plan asks for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Missing {
+    /// The content of the snapshot with this name, for [`Picture::contents`].
+    Content(String),
+    /// Whether the selection is up to date, for [`Picture::is_current`].
+    Current,
+    /// The disruption budget on the API server, for [`Picture::evictions`].
+    Budget,
+}
+
+impl PlacementPlan {
+    /// When to plan again even if nothing changes.
+    #[must_use]
+    pub fn wake_at(&self) -> Option<Timestamp> {
+        let all = [
+            self.bindings.wake_at,
+            self.schedule.wake_at,
+            self.runs.wake_at,
+            self.evictions.wake_at,
+        ];
+        all.into_iter().flatten().min()
+    }
+}
