@@ -18,6 +18,7 @@
 mod feed;
 mod field;
 mod outage;
+mod set;
 mod source;
 mod store;
 #[cfg(test)]
@@ -37,6 +38,7 @@ use tokio::task::JoinHandle;
 use crate::clock;
 use crate::error::ApiError;
 use crate::signal::Flag;
+pub use set::CacheSet;
 pub use store::version;
 use store::{ListOutcome, Listed, Source, Store};
 pub use windlass_api::ObjectKey;

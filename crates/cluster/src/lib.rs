@@ -1,5 +1,5 @@
-//! Access to one API server, of the hub or of a member. This is the only crate that writes, reads the clock or spawns
-//! tasks.
+//! The client of any API server, of the hub or of a member. This is the only crate that writes, reads the clock or
+//! spawns tasks.
 //!
 //! Data flows in one direction. A [`cache::Cache`] stores the objects of a watch and reports every change to its
 //! owner, which puts a key into a [`queue::Queue`]. A worker takes the key, reads the caches, decides, and sends
@@ -22,6 +22,7 @@
 //! | [`writer`], [`error`] | writes, and the meaning of their errors; `failpoint` makes them fail in tests |
 //! | [`testing`] | settings that release builds don't have |
 //! | [`lease`] | ensures that only one process at a time writes |
+//! | [`process`] | starts, leads and ends the process of a controller |
 //! | [`worker`] | the loop of every worker of a queue |
 
 mod apply_body;
@@ -38,6 +39,7 @@ pub mod gate;
 mod kind_of;
 pub mod kubeconfig;
 pub mod lease;
+pub mod process;
 pub mod proxy;
 pub mod queue;
 mod rate;
@@ -54,7 +56,7 @@ pub mod worker;
 pub mod writer;
 pub mod yaml;
 
-pub use cache::{Cache, CacheOptions, Change, Index, Unreadable, version};
+pub use cache::{Cache, CacheOptions, CacheSet, Change, Index, Unreadable, version};
 pub use client::{ConnectError, ConnectOptions, connect};
 pub use discovery::Discovery;
 pub use error::ApiError;

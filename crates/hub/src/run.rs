@@ -7,19 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use prometheus::Registry;
-use tokio::task::JoinHandle;
 use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
-use windlass_cluster::events::instance;
-use windlass_cluster::lease::lead::Lead;
 use windlass_cluster::lease::step::Timing;
-use windlass_cluster::{
-    ConnectError, ConnectOptions, Discovery, Events, Rate, RequestCounter, Writer, clock, connect,
-    kubeconfig, testing,
-};
-use windlass_metrics::Readiness;
+use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
+use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
 use windlass_plan::selection::rules::{ApiFilter, FilterError};
 
 use crate::addons::addon::AddonActor;
@@ -109,6 +102,18 @@ pub enum HubError {
     LeadershipLost(String),
 }
 
+impl From<ProcessError> for HubError {
+    fn from(error: ProcessError) -> Self {
+        match error {
+            ProcessError::Kubeconfig(why) => Self::Kubeconfig(why),
+            ProcessError::Connect(error) => Self::Connect(error),
+            ProcessError::Metrics(error) => Self::Metrics(error),
+            ProcessError::Serve(address, error) => Self::Serve(address, error),
+            ProcessError::LeadershipLost(why) => Self::LeadershipLost(why),
+        }
+    }
+}
+
 /// Runs the hub until `shutdown` is done.
 ///
 /// # Errors
@@ -131,33 +136,34 @@ fn run_until(
 }
 
 async fn work_until(options: HubOptions, shutdown: BoxFuture<'_, ()>) -> Result<(), HubError> {
-    let hub = Hub::build(options).await?;
-    let mut workers = Vec::new();
-    let result = tokio::select! {
-        biased;
-        why = hub.lead.lost() => {
-            tracing::error!(why, "this process is no longer the leader; it exits");
-            Err(HubError::LeadershipLost(why))
-        }
-        result = hub.work(&mut workers) => {
-            tracing::error!("the workers have ended");
-            result
-        }
-        () = shutdown => {
-            tracing::info!("ending");
-            Ok(())
-        }
+    let identity = Identity {
+        field_manager: FIELD_MANAGER,
+        reporter: REPORTER,
     };
-    hub.end(workers, result.is_ok()).await;
-    result
+    let connection = ConnectOptions {
+        rate: options.hub_rate,
+        ..ConnectOptions::new("hub")
+    };
+    let setup = Setup::connect(identity, options.kubeconfig.as_deref(), connection).await?;
+    let queues = Queues::default();
+    let observer = Observer::new(&setup.registry, &queues, setup.events.clone())?;
+    let world = World::start(&setup.client, &setup.caches, queues, observer);
+    let addresses = [
+        options.metrics_bind_address,
+        options.health_probe_bind_address,
+    ];
+    let addresses: Vec<SocketAddr> = addresses.into_iter().flatten().collect();
+    let namespace = &options.leader_election_namespace;
+    let process = setup
+        .start(&addresses, namespace, options.leader_election)
+        .await?;
+    let hub = Hub::new(options, &process, world)?;
+    process.run(&hub, shutdown).await
 }
 
 /// The connected parts of a hub.
 struct Hub {
     world: World,
-    /// For reads from the hub's API server, which don't pass the gate.
-    reader: Writer,
-    lead: Lead,
     members: Members,
     actor: Actor,
     overrides: OverrideActor,
@@ -165,63 +171,25 @@ struct Hub {
     addons: AddonActor,
     delivery: Arc<Delivery>,
     placement_workers: usize,
-    /// Tasks that only report something.
-    shows: Vec<JoinHandle<()>>,
 }
 
 impl Hub {
-    /// Starts the watches and serves the metrics. Nothing is decided yet.
-    async fn build(options: HubOptions) -> Result<Self, HubError> {
-        let registry = Registry::new();
-        let requests = RequestCounter::new(&registry)?;
-        let kubeconfig =
-            kubeconfig::find(options.kubeconfig.as_deref()).map_err(HubError::Kubeconfig)?;
-        let connection = ConnectOptions {
-            rate: options.hub_rate,
-            ..ConnectOptions::new("hub")
-        };
-        let client = connect(&kubeconfig, &connection, &requests).await?;
-        let reader = Writer::new(client.clone(), FIELD_MANAGER);
-        let queues = Queues::default();
-        let (events, events_sender) = Events::start(
-            reader.clone(),
-            REPORTER,
-            &instance(FIELD_MANAGER),
-            &registry,
-        )?;
-        let observer = Observer::new(&registry, &queues, events)?;
-        windlass_metrics::process(&registry)?;
-        let world = World::start(&client, queues.clone(), observer);
-        let addresses = [
-            options.metrics_bind_address,
-            options.health_probe_bind_address,
-        ];
-        let mut shows = vec![events_sender];
-        for address in addresses.into_iter().flatten() {
-            shows.push(serve(address, &registry, &world).await?);
-        }
-        let lead = {
-            // A separate connection, so that a renewal does not wait behind other requests.
-            let client = connect(&kubeconfig, &ConnectOptions::new("hub"), &requests).await?;
-            let synced = world.clone();
-            let ready = async move { synced.wait_synced().await };
-            let namespace = &options.leader_election_namespace;
-            Lead::start(
-                client,
-                FIELD_MANAGER,
-                namespace,
-                options.leader_election,
-                &registry,
-                ready,
-            )?
-        };
-        let writer = reader.clone().with_gate(lead.gate());
+    /// Connects the actors. Nothing is decided yet.
+    fn new(options: HubOptions, process: &Process, world: World) -> Result<Self, HubError> {
+        let (setup, writer) = (&process.setup, process.writer.clone());
+        let client = setup.client.clone();
         let policy = MemberPolicy {
             unhealthy_threshold: options.member_unhealthy_threshold,
             force_delete_wait: options.force_delete_wait,
             profiles: options.cluster_profiles,
         };
-        let members = Members::new(world.clone(), writer.clone(), requests, policy, &registry)?;
+        let members = Members::new(
+            world.clone(),
+            writer.clone(),
+            setup.requests.clone(),
+            policy,
+            &setup.registry,
+        )?;
         let confinement = options.filter.confinement().clone();
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
@@ -268,55 +236,51 @@ impl Hub {
                 confinement,
             )),
             world,
-            reader,
-            lead,
             members,
             actor,
             placement_workers: options.placement_workers.max(1),
-            shows,
         })
     }
+}
 
-    /// Works until the queues are closed. Every process connects to the members; only the leader does the rest.
-    async fn work(&self, workers: &mut Vec<JoinHandle<()>>) -> Result<(), HubError> {
-        installed::check(&self.reader).await?;
-        self.members.identify(self.lead.seat()).await;
-        self.world.wait_synced().await;
+impl Controllers for Hub {
+    type Error = HubError;
+
+    /// Every process connects to the members; only the leader does the rest.
+    async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), HubError> {
+        let (lead, client) = (&process.lead, process.setup.client.clone());
+        installed::check(&Writer::new(client, FIELD_MANAGER)).await?;
+        self.members.identify(lead.seat()).await;
+        process.setup.caches.wait_synced().await;
         tracing::info!("the hub is in sync");
-        workers.extend(
-            (0..CLUSTER_WORKERS).map(|_| clock::spawn("clusters", self.members.clone().work())),
-        );
-        self.lead.leads().await;
+        workers.spawn_many("clusters", CLUSTER_WORKERS, || self.members.clone().work());
+        lead.leads().await;
         self.members.lead();
         self.world.addons.lead();
         self.world.observer.lead();
-        // Signs of life that arrived while this process could not write have had no effect yet.
+        // Heartbeats that arrived while this process could not write have had no effect yet.
         let members = self.members.clone();
-        let again = self.lead.each_time_again(Box::new(move || members.lead()));
-        workers.push(clock::spawn("leads again", again));
-        workers.extend(
-            (0..OVERRIDE_WORKERS).map(|_| clock::spawn("overrides", self.overrides.clone().work())),
+        workers.spawn(
+            "leads again",
+            lead.each_time_again(Box::new(move || members.lead())),
         );
-        workers.extend(
-            (0..REPOSITORY_WORKERS)
-                .map(|_| clock::spawn("repositories", self.repositories.clone().work())),
-        );
-        workers
-            .extend((0..ADDON_WORKERS).map(|_| clock::spawn("addons", self.addons.clone().work())));
-        workers.extend(
-            (0..self.placement_workers)
-                .map(|_| clock::spawn("placements", self.actor.clone().work())),
-        );
-        workers.extend(
-            (0..DELIVERY_WORKERS)
-                .map(|_| clock::spawn("delivery", Arc::clone(&self.delivery).work())),
-        );
-        futures::future::join_all(workers).await;
+        workers.spawn_many("overrides", OVERRIDE_WORKERS, || {
+            self.overrides.clone().work()
+        });
+        workers.spawn_many("repositories", REPOSITORY_WORKERS, || {
+            self.repositories.clone().work()
+        });
+        workers.spawn_many("addons", ADDON_WORKERS, || self.addons.clone().work());
+        workers.spawn_many("placements", self.placement_workers, || {
+            self.actor.clone().work()
+        });
+        workers.spawn_many("delivery", DELIVERY_WORKERS, || {
+            Arc::clone(&self.delivery).work()
+        });
         Ok(())
     }
 
-    /// In this order: no new keys; current work ends if there is time; the lease is released.
-    async fn end(self, workers: Vec<JoinHandle<()>>, in_order: bool) {
+    fn close(&self) {
         let queues = &self.world.queues;
         queues.placements.shutdown();
         queues.bindings.shutdown();
@@ -324,32 +288,7 @@ impl Hub {
         queues.overrides.shutdown();
         queues.repositories.shutdown();
         queues.addons.shutdown();
-        if in_order {
-            self.lead.drain().await;
-        }
-        for worker in workers {
-            worker.abort();
-        }
-        self.lead.release().await;
-        self.world.observer.drain().await;
-        self.world.stop();
-        for task in self.shows {
-            task.abort();
-        }
     }
-}
-
-async fn serve(
-    address: SocketAddr,
-    registry: &Registry,
-    world: &World,
-) -> Result<JoinHandle<()>, HubError> {
-    let world = world.clone();
-    let readiness = Readiness::new(move || world.unsynced());
-    let server = windlass_metrics::serve(address, registry.clone(), readiness)
-        .await
-        .map_err(|error| HubError::Serve(address, error))?;
-    Ok(clock::spawn("metrics", server))
 }
 
 /// The usual limits, unless a test sets another timeout.

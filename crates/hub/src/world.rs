@@ -20,7 +20,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_cluster::{Cache, CacheOptions, Unreadable};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
 use windlass_plan::owner::placement_of;
 use windlass_plan::snapshots::Groups;
 
@@ -73,18 +73,18 @@ pub struct World {
 }
 
 impl World {
-    /// Starts the watches. Wait for [`Self::wait_synced`] before deciding anything.
+    /// Starts the watches. Wait until `caches` are in sync before deciding anything.
     #[must_use]
-    pub fn start(client: &Client, queues: Queues, observer: Observer) -> Self {
+    pub fn start(client: &Client, caches: &CacheSet, queues: Queues, observer: Observer) -> Self {
         let all = watcher::Config::default;
         let triggers = &Triggers::new(queues.clone(), observer.clone());
-        let addons = AddonCaches::start(client, &queues, triggers);
-        let bindings = ScopedCache::start("bindings", client, || CacheOptions {
+        let addons = AddonCaches::start(client, caches, &queues, triggers);
+        let bindings = ScopedCache::start("bindings", client, caches, || CacheOptions {
             indexes: binding_indexes(),
             trim: Some(tighten_binding),
             on_change: triggers.binding(),
         });
-        let placements = ScopedCache::start("placements", client, || CacheOptions {
+        let placements = ScopedCache::start("placements", client, caches, || CacheOptions {
             trim: Some(tighten_placement),
             on_change: triggers.placement(bindings.clone(), addons.clone()),
             ..Default::default()
@@ -94,21 +94,21 @@ impl World {
             ..Default::default()
         };
         Self {
-            overrides: Overrides::start(client, triggers, &bindings),
-            runs: Runs::start(client, triggers),
-            evictions: Evictions::start(client, triggers),
+            overrides: Overrides::start(client, caches, triggers, &bindings),
+            runs: Runs::start(client, caches, triggers),
+            evictions: Evictions::start(client, caches, triggers),
             addons,
-            policies: ScopedCache::start("policies", client, || CacheOptions {
+            policies: ScopedCache::start("policies", client, caches, || CacheOptions {
                 indexes: vec![by_placement()],
                 on_change: triggers.owned(),
                 ..Default::default()
             }),
-            snapshots: ScopedCache::start("snapshots", client, || CacheOptions {
+            snapshots: ScopedCache::start("snapshots", client, caches, || CacheOptions {
                 indexes: vec![by_placement()],
                 trim: Some(tighten_snapshot),
                 on_change: triggers.owned(),
             }),
-            secrets: Cache::start(
+            secrets: caches.start(
                 "credentials",
                 Api::namespaced(client.clone(), names::HUB_NAMESPACE),
                 all().labels(labels::CREDENTIALS_CLUSTER),
@@ -117,7 +117,7 @@ impl World {
                     ..Default::default()
                 },
             ),
-            copies: Cache::start(
+            copies: caches.start(
                 "status copies",
                 Api::all(client.clone()),
                 all(),
@@ -132,59 +132,13 @@ impl World {
             ),
             placements,
             bindings,
-            clusters: Cache::start("clusters", Api::all(client.clone()), all(), clusters),
-            pull: PullCaches::start(client, triggers),
+            clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
+            pull: PullCaches::start(client, caches, triggers),
             confirmed: Confirmed::default(),
             triggers: triggers.clone(),
             queues,
             observer,
         }
-    }
-
-    /// Waits until every watch has delivered its first list. Before that, a missing object proves nothing.
-    pub async fn wait_synced(&self) {
-        futures::join!(
-            self.placements.wait_synced(),
-            self.policies.wait_synced(),
-            self.snapshots.wait_synced(),
-            self.bindings.wait_synced(),
-            self.copies.wait_synced(),
-            self.clusters.wait_synced(),
-            self.secrets.wait_synced(),
-            self.pull.wait_synced(),
-            self.overrides.wait_synced(),
-            self.runs.wait_synced(),
-            self.evictions.wait_synced(),
-            self.addons.wait_synced(),
-        );
-    }
-
-    /// Which watches have not delivered their first list, and why.
-    pub fn unsynced(&self) -> Vec<String> {
-        let copies = (!self.copies.is_synced())
-            .then(|| ("status copies".to_owned(), self.copies.last_error()));
-        let clusters = (!self.clusters.is_synced())
-            .then(|| ("member clusters".to_owned(), self.clusters.last_error()));
-        let secrets = (!self.secrets.is_synced())
-            .then(|| ("credentials".to_owned(), self.secrets.last_error()));
-        self.placements
-            .unsynced()
-            .chain(self.policies.unsynced())
-            .chain(self.snapshots.unsynced())
-            .chain(self.bindings.unsynced())
-            .chain(copies)
-            .chain(clusters)
-            .chain(secrets)
-            .chain(self.pull.unsynced())
-            .chain(self.overrides.unsynced())
-            .chain(self.runs.unsynced())
-            .chain(self.evictions.unsynced())
-            .chain(self.addons.unsynced())
-            .map(|(name, error)| match error {
-                Some(error) => format!("{name}: {error}"),
-                None => format!("{name}: not listed yet"),
-            })
-            .collect()
     }
 
     /// Bindings of a placement, by name.
@@ -238,22 +192,6 @@ impl World {
             "{} {} can't be read: {}; correct it, or install the hub version that wrote it",
             object.resource, object.key, object.error
         ))
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.placements.stop();
-        self.policies.stop();
-        self.snapshots.stop();
-        self.bindings.stop();
-        self.copies.stop();
-        self.clusters.stop();
-        self.secrets.stop();
-        self.pull.stop();
-        self.overrides.stop();
-        self.runs.stop();
-        self.evictions.stop();
-        self.addons.stop();
     }
 }
 

@@ -42,7 +42,7 @@ const PODS: &str = "/spec/template";
 /// See the module. Clones share everything.
 #[derive(Clone)]
 pub(crate) struct Controller {
-    world: World,
+    pub(crate) world: World,
     writer: Writer,
     applier: Applier,
     /// Who keeps changing what, and how long that is left alone.

@@ -21,7 +21,8 @@ async fn tells(gate: Gate) -> bool {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
     let (events, sender) = Events::start(writer.clone(), "test", "test", &registry).unwrap();
     let metrics = Metrics::new(&registry).unwrap();
-    let world = World::start(&client, None, &metrics);
+    let caches = windlass_cluster::CacheSet::default();
+    let world = World::start(&client, &caches, None, &metrics);
     let runtime: Runtime = serde_json::from_value(json!({
         "apiVersion": "workloads.windlass.dev/v1alpha1", "kind": "Runtime",
         "metadata": {"name": "chat", "namespace": "ai", "uid": "u", "resourceVersion": "1"},
@@ -33,7 +34,7 @@ async fn tells(gate: Gate) -> bool {
     let writer = writer.with_gate(gate);
     let controller = Controller::new(world.clone(), writer, events, metrics, Deadline::default());
     assert!(controller.look(key).await.is_err(), "it is tried again");
-    world.stop();
+    caches.stop();
     drop(controller);
     sender.await.unwrap();
     server.abort();

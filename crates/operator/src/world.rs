@@ -19,7 +19,7 @@ use kube::{Api, Client, Resource};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::runtime::Runtime;
-use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Queue, Writer};
+use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Queue, Writer};
 use windlass_component::controller::references::{Kind as Referenced, ReferenceWatches, Wakes};
 use windlass_component::controller::resources;
 
@@ -45,16 +45,22 @@ pub(crate) struct World {
 
 impl World {
     /// Starts the watches, in one namespace or in all.
-    pub(crate) fn start(client: &Client, namespace: Option<&str>, metrics: &Metrics) -> Self {
+    pub(crate) fn start(
+        client: &Client,
+        caches: &CacheSet,
+        namespace: Option<&str>,
+        metrics: &Metrics,
+    ) -> Self {
         let queue = Queue::new();
         let all = watcher::Config::default;
         let options = runtime_options(&queue, metrics);
         let runtimes = resources::watch("runtimes", client, namespace, options);
+        let runtimes = caches.add("runtimes", runtimes);
         let secrets =
             ReferenceWatches::new(client.clone(), namespace.map(str::to_owned), queue.clone())
                 .wakes(Wakes::OnIdentity);
-        // A process that stands by knows them, too.
-        drop(secrets.cache(Referenced::Secret));
+        // The operator asks the server for a Secret that the watch does not show.
+        caches.add_optional("secrets", secrets.cache(Referenced::Secret));
         let ours = format!("{MANAGED_BY}={OPERATOR}");
         let owned = Kind::ALL.map(|kind| {
             let resource = resource(kind);
@@ -64,7 +70,7 @@ impl World {
             };
             let options = owned_options(kind, &queue, runtimes.clone());
             let config = all().labels(&ours).page_size(PAGE);
-            Cache::start(name_of(kind), api, config, options)
+            caches.start(name_of(kind), api, config, options)
         });
         Self {
             runtimes,
@@ -111,39 +117,6 @@ impl World {
 
     fn cache(&self, kind: Kind) -> &Cache<DynamicObject> {
         &self.owned[kind as usize]
-    }
-
-    /// Waits until the first lists are in without which absence would mean nothing. Secrets are not among them:
-    /// one that the list does not tell of yet is asked for.
-    pub(crate) async fn wait_synced(&self) {
-        self.runtimes.wait_synced().await;
-        for cache in self.owned.iter() {
-            cache.wait_synced().await;
-        }
-    }
-
-    /// Which watches have not delivered their first list, and why.
-    pub(crate) fn unsynced(&self) -> Vec<String> {
-        let say = |name: &str, is_synced: bool, error: Option<String>| {
-            let why = error.unwrap_or_else(|| "not listed yet".to_owned());
-            (!is_synced).then(|| format!("{name}: {why}"))
-        };
-        let (runtimes, secrets) = (&self.runtimes, self.secrets.cache(Referenced::Secret));
-        let mut found = Vec::new();
-        found.extend(say("runtimes", runtimes.is_synced(), runtimes.last_error()));
-        found.extend(say("secrets", secrets.is_synced(), secrets.last_error()));
-        for kind in Kind::ALL {
-            let cache = self.cache(kind);
-            found.extend(say(name_of(kind), cache.is_synced(), cache.last_error()));
-        }
-        found
-    }
-
-    /// Ends the watches.
-    pub(crate) fn stop(&self) {
-        self.runtimes.stop();
-        self.secrets.stop();
-        self.owned.iter().for_each(Cache::stop);
     }
 }
 

@@ -10,13 +10,13 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind, PartialObjectMeta};
 use kube::runtime::watcher;
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Api, Client, ResourceExt};
 use parking_lot::{Mutex, MutexGuard};
 use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
-use windlass_cluster::{Cache, CacheOptions, Index, Queue, clock};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
 use crate::queues::Queues;
@@ -73,10 +73,15 @@ pub struct AddonCaches {
 impl AddonCaches {
     /// Starts the watches.
     #[must_use]
-    pub fn start(client: &Client, queues: &Queues, triggers: &impl Triggers) -> Self {
+    pub fn start(
+        client: &Client,
+        caches: &CacheSet,
+        queues: &Queues,
+        triggers: &impl Triggers,
+    ) -> Self {
         let all = watcher::Config::default;
         let wanted = Wanted::new(queues.repositories.clone());
-        let addons = Cache::start(
+        let addons = caches.start(
             "add-ons",
             Api::all(client.clone()),
             all(),
@@ -95,7 +100,7 @@ impl AddonCaches {
                 ..Default::default()
             },
         );
-        let repositories = Cache::start(
+        let repositories = caches.start(
             "add-on repositories",
             Api::all(client.clone()),
             all(),
@@ -110,13 +115,15 @@ impl AddonCaches {
                 ..Default::default()
             },
         );
-        let envelopes = ["ClusterResourceEnvelope", "ResourceEnvelope"].map(|kind| {
+        let envelopes = [
+            ("ClusterResourceEnvelope", "cluster envelopes of add-ons"),
+            ("ResourceEnvelope", "envelopes of add-ons"),
+        ];
+        let envelopes = envelopes.map(|(kind, name)| {
             let kind = GroupVersionKind::gvk(PLACEMENT_GROUP, STORAGE_VERSION, kind);
-            Cache::start_metadata(
-                "envelopes of add-ons",
-                client,
-                &ApiResource::from_gvk(&kind),
-                None,
+            caches.start(
+                name,
+                Api::<Meta>::all_with(client.clone(), &ApiResource::from_gvk(&kind)),
                 all().labels(labels::ADDON),
                 CacheOptions {
                     indexes: vec![Index {
@@ -132,18 +139,20 @@ impl AddonCaches {
             )
         });
         Self {
-            secrets: Cache::start_metadata(
+            secrets: caches.start(
                 "secrets of add-on repositories",
-                client,
-                &ApiResource::erase::<Secret>(&()),
-                Some(names::HUB_NAMESPACE),
+                Api::namespaced_with(
+                    client.clone(),
+                    names::HUB_NAMESPACE,
+                    &ApiResource::erase::<Secret>(&()),
+                ),
                 all(),
                 CacheOptions {
                     on_change: triggers.repository_secret(&repositories),
                     ..Default::default()
                 },
             ),
-            charts: Cache::start(
+            charts: caches.start(
                 "add-on charts",
                 Api::all(client.clone()),
                 all(),
@@ -167,53 +176,6 @@ impl AddonCaches {
     /// are not lost, so their repositories need not be read early.
     pub fn lead(&self) {
         self.wanted.lock().repositories.clear();
-    }
-
-    /// Waits until every watch has delivered its first list.
-    pub async fn wait_synced(&self) {
-        futures::join!(
-            self.repositories.wait_synced(),
-            self.charts.wait_synced(),
-            self.addons.wait_synced(),
-            self.secrets.wait_synced(),
-            self.envelopes[0].wait_synced(),
-            self.envelopes[1].wait_synced(),
-        );
-    }
-
-    /// Which watches have not delivered their first list, and why.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        fn waits<K>(cache: &Cache<K>, name: &str) -> Option<(String, Option<String>)>
-        where
-            K: Resource
-                + Clone
-                + std::fmt::Debug
-                + serde::de::DeserializeOwned
-                + Send
-                + Sync
-                + 'static,
-        {
-            (!cache.is_synced()).then(|| (name.to_owned(), cache.last_error()))
-        }
-        [
-            waits(&self.repositories, "add-on repositories"),
-            waits(&self.charts, "add-on charts"),
-            waits(&self.addons, "add-ons"),
-            waits(&self.secrets, "secrets of add-on repositories"),
-            waits(&self.envelopes[0], "cluster envelopes of add-ons"),
-            waits(&self.envelopes[1], "envelopes of add-ons"),
-        ]
-        .into_iter()
-        .flatten()
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.repositories.stop();
-        self.charts.stop();
-        self.addons.stop();
-        self.secrets.stop();
-        self.envelopes.iter().for_each(Cache::stop);
     }
 
     /// The versions of a repository's charts that Addons run or specify. They are kept even beyond the limit.

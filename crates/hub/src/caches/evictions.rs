@@ -10,7 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
-use windlass_cluster::{Cache, CacheOptions, Index};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Index};
 
 use super::BY_PLACEMENT;
 
@@ -37,9 +37,9 @@ pub struct Evictions {
 impl Evictions {
     /// Starts the watches.
     #[must_use]
-    pub fn start(client: &Client, triggers: &impl Triggers) -> Self {
+    pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
         let all = watcher::Config::default;
-        let evictions = Cache::start(
+        let evictions = caches.start(
             "evictions",
             Api::all(client.clone()),
             all(),
@@ -55,7 +55,7 @@ impl Evictions {
             },
         );
         Self {
-            budgets: Cache::start(
+            budgets: caches.start(
                 "disruption budgets",
                 Api::all(client.clone()),
                 all(),
@@ -75,26 +75,5 @@ impl Evictions {
             return Vec::new();
         }
         self.all.by_index(BY_PLACEMENT, &placement.name)
-    }
-
-    /// Waits until both have their first list.
-    pub async fn wait_synced(&self) {
-        self.all.wait_synced().await;
-        self.budgets.wait_synced().await;
-    }
-
-    /// Which watches have not delivered their first list, and why.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        let evictions =
-            (!self.all.is_synced()).then(|| ("evictions".to_owned(), self.all.last_error()));
-        let budgets = (!self.budgets.is_synced())
-            .then(|| ("disruption budgets".to_owned(), self.budgets.last_error()));
-        evictions.into_iter().chain(budgets)
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.all.stop();
-        self.budgets.stop();
     }
 }

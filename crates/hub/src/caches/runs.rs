@@ -11,7 +11,7 @@ use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{ObjectKey, names};
-use windlass_cluster::{CacheOptions, Index};
+use windlass_cluster::{CacheOptions, CacheSet, Index};
 use windlass_rollout::run::is_over;
 use windlass_status::conditions::{find, status};
 
@@ -39,8 +39,8 @@ pub struct Runs {
 impl Runs {
     /// Starts the watches.
     #[must_use]
-    pub fn start(client: &Client, triggers: &impl Triggers) -> Self {
-        let runs = ScopedCache::start("update runs", client, || CacheOptions {
+    pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
+        let runs = ScopedCache::start("update runs", client, caches, || CacheOptions {
             indexes: vec![
                 Index {
                     name: BY_PLACEMENT,
@@ -54,7 +54,7 @@ impl Runs {
             on_change: triggers.run(),
             ..CacheOptions::default()
         });
-        let requests = ScopedCache::start("approval requests", client, || CacheOptions {
+        let requests = ScopedCache::start("approval requests", client, caches, || CacheOptions {
             indexes: vec![Index {
                 name: BY_RUN,
                 values: |request| vec![run_of(request).to_string()],
@@ -63,22 +63,6 @@ impl Runs {
             ..CacheOptions::default()
         });
         Self { runs, requests }
-    }
-
-    /// Waits for both lists.
-    pub async fn wait_synced(&self) {
-        futures::join!(self.runs.wait_synced(), self.requests.wait_synced());
-    }
-
-    /// The lists that are not complete yet, with the reason.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        self.runs.unsynced().chain(self.requests.unsynced())
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.runs.stop();
-        self.requests.stop();
     }
 
     /// The runs of a placement.

@@ -9,7 +9,7 @@ use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Scope;
-use windlass_cluster::{Cache, CacheOptions, Unreadable};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
 
 /// An object of a kind that exists in both scopes.
 pub trait Scoped:
@@ -64,11 +64,13 @@ impl<K: Scoped> ScopedCache<K> {
     pub fn start(
         name: &'static str,
         client: &Client,
+        caches: &CacheSet,
         options: impl Fn() -> CacheOptions<K>,
     ) -> Self {
         let start = |scope| {
             let api = Api::all_with(client.clone(), &scope);
-            Cache::start(name, api, watcher::Config::default(), options())
+            let cache = Cache::start(name, api, watcher::Config::default(), options());
+            caches.add(&K::plural(&scope), cache)
         };
         Self {
             cluster: start(Scope::Cluster),
@@ -129,29 +131,6 @@ impl<K: Scoped> ScopedCache<K> {
     /// See [`Cache::observe_deleted`].
     pub fn observe_deleted(&self, object: &K) {
         self.of(&ObjectKey::of(object)).observe_deleted(object);
-    }
-
-    /// Waits until both have their first list.
-    pub async fn wait_synced(&self) {
-        self.cluster.wait_synced().await;
-        self.namespaced.wait_synced().await;
-    }
-
-    /// The lists that are not complete yet, by the plural of the kind, with the reason if it is known.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        [
-            (Scope::Cluster, &self.cluster),
-            (Scope::Namespaced, &self.namespaced),
-        ]
-        .into_iter()
-        .filter(|(_, cache)| !cache.is_synced())
-        .map(|(scope, cache)| (K::plural(&scope).into_owned(), cache.last_error()))
-    }
-
-    /// Ends both watches.
-    pub fn stop(&self) {
-        self.cluster.stop();
-        self.namespaced.stop();
     }
 
     fn of(&self, key: &ObjectKey) -> &Cache<K> {

@@ -1,6 +1,5 @@
 //! Caches of the members' namespaces: the agents' reports, and the objects that the hub has created for them.
 
-use std::fmt::Debug;
 use std::sync::Arc;
 use windlass_cluster::cache::OnChange;
 
@@ -10,10 +9,9 @@ use k8s_openapi::api::rbac::v1::{ClusterRole, Role, RoleBinding};
 use kube::core::PartialObjectMeta;
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
-use serde::de::DeserializeOwned;
 use windlass_api::pull::InternalMemberCluster;
 use windlass_api::{ObjectKey, Time, labels, names};
-use windlass_cluster::{Cache, CacheOptions, Change, Index, clock};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};
 
@@ -66,12 +64,12 @@ pub struct PullCaches {
 impl PullCaches {
     /// Starts the watches.
     #[must_use]
-    pub fn start(client: &Client, triggers: &impl Triggers) -> Self {
+    pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
         let all = watcher::Config::default;
         let ours = || all().labels(&format!("{}=true", labels::IS_FLEET_RESOURCE));
         let last_heartbeat = Arc::default();
-        let namespaces = Cache::start(
-            "namespaces",
+        let namespaces = caches.start(
+            "members' namespaces",
             Api::all(client.clone()),
             ours(),
             of_cluster(triggers, |namespace: &PartialObjectMeta<Namespace>| {
@@ -79,7 +77,7 @@ impl PullCaches {
             }),
         );
         Self {
-            works: Cache::start(
+            works: caches.start(
                 "works",
                 Api::all(client.clone()),
                 all(),
@@ -95,27 +93,27 @@ impl PullCaches {
                     on_change: triggers.work(),
                 },
             ),
-            internal: Cache::start(
-                "agents",
+            internal: caches.start(
+                "internal member clusters",
                 Api::all(client.clone()),
                 all(),
                 internal_options(triggers, Arc::clone(&last_heartbeat)),
             ),
-            roles: Cache::start(
-                "roles",
+            roles: caches.start(
+                "members' roles",
                 Api::all(client.clone()),
                 ours(),
                 of_cluster(triggers, |role: &Role| role.namespace().unwrap_or_default()),
             ),
-            role_bindings: Cache::start(
-                "role bindings",
+            role_bindings: caches.start(
+                "members' role bindings",
                 Api::all(client.clone()),
                 ours(),
                 of_cluster(triggers, |binding: &RoleBinding| {
                     binding.namespace().unwrap_or_default()
                 }),
             ),
-            guard_rails: Cache::start(
+            guard_rails: caches.start(
                 "guard rails",
                 Api::all(client.clone()),
                 all().fields(&format!("metadata.name={BYPASS_ROLE}")),
@@ -127,48 +125,6 @@ impl PullCaches {
             namespaces,
             last_heartbeat,
         }
-    }
-
-    /// Waits until every watch has delivered its first list.
-    pub async fn wait_synced(&self) {
-        futures::join!(
-            self.works.wait_synced(),
-            self.internal.wait_synced(),
-            self.namespaces.wait_synced(),
-            self.roles.wait_synced(),
-            self.role_bindings.wait_synced(),
-            self.guard_rails.wait_synced(),
-        );
-    }
-
-    /// The lists that are not complete yet, with the reason if it is known.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        fn of<K>(name: &str, cache: &Cache<K>) -> Option<(String, Option<String>)>
-        where
-            K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-        {
-            (!cache.is_synced()).then(|| (name.to_owned(), cache.last_error()))
-        }
-        [
-            of("works", &self.works),
-            of("internal member clusters", &self.internal),
-            of("members' namespaces", &self.namespaces),
-            of("members' roles", &self.roles),
-            of("members' role bindings", &self.role_bindings),
-            of("guard rails", &self.guard_rails),
-        ]
-        .into_iter()
-        .flatten()
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.works.stop();
-        self.internal.stop();
-        self.namespaces.stop();
-        self.roles.stop();
-        self.role_bindings.stop();
-        self.guard_rails.stop();
     }
 
     /// Works of a placement for a cluster, by name.

@@ -16,7 +16,6 @@ mod tests;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
@@ -95,11 +94,6 @@ impl Observer {
     /// processes are correct.
     pub fn lead(&self) {
         self.leads.store(true, Ordering::Relaxed);
-    }
-
-    /// Waits for a moment until pending events are sent. Call this before the process ends.
-    pub async fn drain(&self) {
-        self.events.drain(Duration::from_millis(300)).await;
     }
 
     /// A placement has changed.

@@ -9,7 +9,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::discovery::Discovery;
 use windlass_cluster::events::Events;
 use windlass_cluster::requests::RequestCounter;
-use windlass_cluster::{Writer, clock};
+use windlass_cluster::{CacheSet, Writer, clock};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
 
@@ -22,14 +22,14 @@ use crate::select::Resources;
 use crate::world::World;
 
 /// An actor whose API server does not answer.
-fn actor(registry: &Registry) -> Actor {
+fn actor(registry: &Registry, caches: &CacheSet) -> Actor {
     clock::install_crypto();
     let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
     let client = kube::Client::try_from(config).unwrap();
     let queues = Queues::default();
     let events = Events::silent().unwrap();
     let observer = Observer::new(registry, &queues, events).unwrap();
-    let world = World::start(&client, queues, observer);
+    let world = World::start(&client, caches, queues, observer);
     let writer = Writer::new(client.clone(), "windlass");
     let policy = MemberPolicy {
         unhealthy_threshold: Duration::from_secs(60),
@@ -66,7 +66,8 @@ fn rolled_up(registry: &Registry) -> u64 {
 #[tokio::test(start_paused = true)]
 async fn a_status_that_is_held_back_is_not_made() {
     let registry = Registry::new();
-    let actor = actor(&registry);
+    let caches = CacheSet::default();
+    let actor = actor(&registry, &caches);
     let placement: Placement = serde_json::from_value(json!({
         "metadata": {"name": "web", "generation": 1}, "spec": {"resourceSelectors": []}}))
     .unwrap();
@@ -89,5 +90,5 @@ async fn a_status_that_is_held_back_is_not_made() {
     let written = actor.write_status(&placement, status).await;
     assert!(written.is_err(), "nobody takes it");
     assert_eq!(rolled_up(&registry), before + 1);
-    actor.world.stop();
+    caches.stop();
 }

@@ -20,7 +20,7 @@ use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::scoped::{Binding, Placement, Snapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, Time, labels};
-use windlass_cluster::{ApiError, Discovery, clock};
+use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::cluster::is_push;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::placement::protection::{Protected, is_protected, manifests};
@@ -67,7 +67,7 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
     let placement = wish.placement;
     let key = ObjectKey::of(&placement);
     let clusters: Vec<Arc<MemberCluster>> = list(&Api::all(client.clone()), None).await?;
-    let clusters = heard_of(&clusters, clock::now());
+    let clusters = with_assumed_heartbeats(&clusters, clock::now());
     let (groups, policies, bindings) = if wish.exists {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
         (
@@ -128,7 +128,7 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
     })
 }
 
-/// The update runs of a placement that are not over. Whoever may not read them gets a preview without.
+/// The update runs of a placement that are not over. If the user may not read them, the preview omits them.
 async fn runs(client: &Client, key: &ObjectKey, exists: bool) -> Result<Vec<OpenRun>, ApiError> {
     if !exists {
         return Ok(Vec::new());
@@ -336,10 +336,11 @@ async fn overrides(
     bindings: &[Arc<Binding>],
     clusters: &[Arc<MemberCluster>],
 ) -> Result<(Resolved, Vec<String>, Vec<Meant>), ApiError> {
-    let overrides = Overrides::look(client);
+    let caches = CacheSet::default();
+    let overrides = Overrides::read_only(client, &caches);
     let resolved = tokio::select! {
         biased;
-        () = overrides.wait_synced() => {
+        () = caches.wait_synced() => {
             let manifests = selection.manifests.iter();
             let objects = windlass_render::placed(manifests.map(|manifest| &manifest.object));
             let (resolved, pending) = overrides.foresee(key, &objects, bindings, clusters);
@@ -350,21 +351,18 @@ async fn overrides(
             };
             Ok((resolved, pending, overrides.meant(&placed)))
         }
-        () = clock::sleep(LONGEST) => {
-            let missing: Vec<String> = overrides
-                .unsynced()
-                .map(|(what, why)| why.map_or(what.clone(), |why| format!("{what}: {why}")))
-                .collect();
-            Err(ApiError::transient(missing.join("; ")))
-        }
+        () = clock::sleep(LONGEST) => Err(ApiError::transient(caches.unsynced().join("; "))),
     };
-    overrides.stop();
+    caches.stop();
     resolved
 }
 
 /// The clusters, with the last heartbeats that the hub may know. The hub rarely writes heartbeats. So a healthy
 /// cluster may have sent one at any time until the next write is due, which takes longer after a restart of the hub.
-fn heard_of(clusters: &[Arc<MemberCluster>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
+fn with_assumed_heartbeats(
+    clusters: &[Arc<MemberCluster>],
+    now: Timestamp,
+) -> Vec<Arc<MemberCluster>> {
     let updated = |cluster: &Arc<MemberCluster>| {
         let mut cluster = Arc::clone(cluster);
         if !is_well(&cluster) {
@@ -453,7 +451,7 @@ mod tests {
         ];
         for (period, silent, healthy, fleet, expected) in rows {
             let clusters = vec![member(period, silent, healthy); fleet];
-            let last_heartbeat = heard_of(&clusters, NOW);
+            let last_heartbeat = with_assumed_heartbeats(&clusters, NOW);
             let eligible = check(&ClusterView::of(&last_heartbeat[0]), NOW).is_ok();
             assert_eq!(eligible, expected, "{period} {silent} {healthy} {fleet}");
         }

@@ -9,7 +9,7 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::scoped::{Binding, Snapshot};
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::{ApiError, CacheSet, clock};
 use windlass_hub::caches::overrides::Overrides;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::{ApiFilter, Confinement};
@@ -32,6 +32,7 @@ pub struct Wanted {
     contents: BTreeMap<ObjectKey, Result<Content, String>>,
     /// Read where a binding names some.
     overrides: Option<Overrides>,
+    caches: CacheSet,
     confinement: Confinement,
 }
 
@@ -44,24 +45,24 @@ impl Wanted {
                 place.insert(content(hub, &kept.binding, filter).await);
             }
         }
+        let caches = CacheSet::default();
         let overrides = match all
             .iter()
             .any(|kept| !named_by(&kept.binding.spec).is_empty())
         {
-            true => Some(Overrides::look(hub)),
+            true => Some(Overrides::read_only(hub, &caches)),
             false => None,
         };
-        if let Some(overrides) = &overrides {
-            // What is not listed by then is told of as missing.
-            tokio::select! {
-                biased;
-                () = overrides.wait_synced() => {}
-                () = clock::sleep(LONGEST) => {}
-            }
+        // Overrides that are not listed by then are reported as missing.
+        tokio::select! {
+            biased;
+            () = caches.wait_synced() => {}
+            () = clock::sleep(LONGEST) => {}
         }
         Self {
             contents,
             overrides,
+            caches,
             confinement: filter.confinement().clone(),
         }
     }
@@ -96,9 +97,7 @@ impl Wanted {
 
 impl Drop for Wanted {
     fn drop(&mut self) {
-        if let Some(overrides) = &self.overrides {
-            overrides.stop();
-        }
+        self.caches.stop();
     }
 }
 

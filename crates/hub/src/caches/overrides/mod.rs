@@ -32,8 +32,7 @@ use windlass_api::overrides::{
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{Cache, CacheOptions, Change, Index, Unreadable};
-use windlass_plan::overrides::kind::Object;
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
 pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
 
@@ -81,15 +80,16 @@ impl Overrides {
     #[must_use]
     pub fn start(
         client: &Client,
+        caches: &CacheSet,
         triggers: &impl Triggers,
         bindings: &ScopedCache<Binding>,
     ) -> Self {
-        Self::triggering(Some(client), triggers, bindings)
+        Self::triggering(Some((client, caches)), triggers, bindings)
     }
 
     /// Caches whose changes wake placements. Without a client, only the caller fills them.
     fn triggering(
-        client: Option<&Client>,
+        client: Option<(&Client, &CacheSet)>,
         triggers: &impl Triggers,
         bindings: &ScopedCache<Binding>,
     ) -> Self {
@@ -124,8 +124,8 @@ impl Overrides {
 
     /// Starts the watches for a caller that only reads.
     #[must_use]
-    pub fn look(client: &Client) -> Self {
-        let client = Some(client);
+    pub fn read_only(client: &Client, caches: &CacheSet) -> Self {
+        let client = Some((client, caches));
         Self {
             of_cluster: cache("overrides", client, by_subject()),
             of_namespace: cache("overrides", client, by_subject()),
@@ -142,36 +142,6 @@ impl Overrides {
         Self::triggering(None, triggers, bindings)
     }
 
-    /// Waits until every watch has delivered its first list.
-    pub async fn wait_synced(&self) {
-        futures::join!(
-            self.of_cluster.wait_synced(),
-            self.of_namespace.wait_synced(),
-            self.cluster_snapshots.wait_synced(),
-            self.snapshots.wait_synced(),
-        );
-    }
-
-    /// The lists that are not complete yet, with the reason if it is known.
-    pub fn unsynced(&self) -> impl Iterator<Item = (String, Option<String>)> {
-        [
-            unsynced(&self.of_cluster),
-            unsynced(&self.of_namespace),
-            unsynced(&self.cluster_snapshots),
-            unsynced(&self.snapshots),
-        ]
-        .into_iter()
-        .flatten()
-    }
-
-    /// Ends the watches.
-    pub fn stop(&self) {
-        self.of_cluster.stop();
-        self.of_namespace.stop();
-        self.cluster_snapshots.stop();
-        self.snapshots.stop();
-    }
-
     /// The snapshot with that key. Without a namespace, it belongs to a ClusterResourceOverride.
     #[must_use]
     pub fn version(&self, key: &ObjectKey) -> Option<Version> {
@@ -181,10 +151,6 @@ impl Overrides {
             self.snapshots.get(key).map(Version::Namespaced)
         }
     }
-}
-
-fn unsynced<K: Object>(cache: &Cache<K>) -> Option<(String, Option<String>)> {
-    (!cache.is_synced()).then(|| (K::plural(&()).into_owned(), cache.last_error()))
 }
 
 /// The overrides whose snapshots a binding no longer refers to. This may have been the last use of a snapshot.
@@ -203,14 +169,19 @@ pub(crate) fn parent_of<K: kube::Resource>(snapshot: &K) -> Option<ObjectKey> {
     Some(ObjectKey::namespaced(namespace, name))
 }
 
-fn cache<K>(name: &'static str, client: Option<&Client>, options: CacheOptions<K>) -> Cache<K>
+fn cache<K>(
+    name: &'static str,
+    client: Option<(&Client, &CacheSet)>,
+    options: CacheOptions<K>,
+) -> Cache<K>
 where
     K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     match client {
-        Some(client) => {
+        Some((client, caches)) => {
             let api = Api::all(client.clone());
-            Cache::start(name, api, watcher::Config::default(), options)
+            let cache = Cache::start(name, api, watcher::Config::default(), options);
+            caches.add(&K::plural(&()), cache)
         }
         None => Cache::detached(name, options),
     }

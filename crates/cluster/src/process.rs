@@ -1,0 +1,237 @@
+//! The life of a controller's process: it connects, starts its watches, serves metrics, leads, and ends.
+//!
+//! 1. [`Setup::connect`] returns the client, and the caller starts its watches in [`Setup::caches`].
+//! 2. [`Setup::start`] serves metrics and probes, and joins the leader election once the caches are in sync.
+//! 3. [`Process::run`] runs the [`Controllers`], and ends everything in order.
+
+use std::future::Future;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
+
+use kube::Client;
+use kube::config::Kubeconfig;
+use prometheus::Registry;
+use tokio::task::JoinHandle;
+use windlass_metrics::Readiness;
+
+use crate::cache::CacheSet;
+use crate::client::{ConnectError, ConnectOptions, connect};
+use crate::events::{Events, instance};
+use crate::lease::lead::Lead;
+use crate::lease::step::Timing;
+use crate::requests::RequestCounter;
+use crate::writer::Writer;
+use crate::{clock, kubeconfig};
+
+/// How long pending events may take at the end.
+const EVENTS_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// Why a process can't start or continue.
+#[derive(Debug, thiserror::Error)]
+pub enum ProcessError {
+    /// The kubeconfig can't be read.
+    #[error("the kubeconfig can't be read: {0}")]
+    Kubeconfig(String),
+    /// No connection to the API server is possible.
+    #[error(transparent)]
+    Connect(#[from] ConnectError),
+    /// A metric is registered twice: a bug.
+    #[error(transparent)]
+    Metrics(#[from] prometheus::Error),
+    /// Metrics can't be served.
+    #[error("metrics can't be served on {0}: {1}")]
+    Serve(SocketAddr, std::io::Error),
+    /// Another process is the leader, or may be.
+    #[error("this process is no longer the leader: {0}; it exits and must be restarted")]
+    LeadershipLost(String),
+}
+
+/// The names of a controller.
+#[derive(Clone, Copy, Debug)]
+pub struct Identity {
+    /// Field manager of its writes, and name of its lease.
+    pub field_manager: &'static str,
+    /// `reportingController` of its events.
+    pub reporter: &'static str,
+}
+
+/// Tasks that end when this is dropped.
+#[derive(Default)]
+pub struct Tasks(Vec<JoinHandle<()>>);
+
+impl Tasks {
+    /// Starts a task.
+    pub fn spawn(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        self.0.push(clock::spawn(name, task));
+    }
+
+    /// Starts that many workers.
+    pub fn spawn_many<F>(&mut self, name: &'static str, count: usize, worker: impl Fn() -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        (0..count).for_each(|_| self.spawn(name, worker()));
+    }
+
+    /// Waits until all tasks have ended. Call it only once.
+    pub async fn join(&mut self) {
+        futures::future::join_all(&mut self.0).await;
+    }
+}
+
+impl Drop for Tasks {
+    fn drop(&mut self) {
+        self.0.iter().for_each(JoinHandle::abort);
+    }
+}
+
+/// A process that is connected, but has not started yet.
+pub struct Setup {
+    /// The client of the API server.
+    pub client: Client,
+    /// The metrics that the process serves.
+    pub registry: Registry,
+    /// Counts requests, also of further clients.
+    pub requests: RequestCounter,
+    /// Sends events.
+    pub events: Events,
+    /// The process is ready when these are in sync, and stops them when it ends.
+    pub caches: CacheSet,
+    identity: Identity,
+    kubeconfig: Kubeconfig,
+    connection: ConnectOptions,
+    background: Tasks,
+}
+
+impl Setup {
+    /// Connects. Without a path, [`kubeconfig::find`] chooses the cluster.
+    ///
+    /// # Errors
+    /// The kubeconfig is not usable.
+    pub async fn connect(
+        identity: Identity,
+        path: Option<&Path>,
+        connection: ConnectOptions,
+    ) -> Result<Self, ProcessError> {
+        let registry = Registry::new();
+        let requests = RequestCounter::new(&registry)?;
+        let kubeconfig = kubeconfig::find(path).map_err(ProcessError::Kubeconfig)?;
+        let client = connect(&kubeconfig, &connection, &requests).await?;
+        let writer = Writer::new(client.clone(), identity.field_manager);
+        let instance = instance(identity.field_manager);
+        let (events, sender) = Events::start(writer, identity.reporter, &instance, &registry)?;
+        windlass_metrics::process(&registry)?;
+        Ok(Self {
+            client,
+            registry,
+            requests,
+            events,
+            caches: CacheSet::default(),
+            identity,
+            kubeconfig,
+            connection,
+            background: Tasks(vec![sender]),
+        })
+    }
+
+    /// Serves metrics and probes on the addresses, and joins the election for the lease in a namespace. Without
+    /// `timing`, the process leads without an election.
+    ///
+    /// # Errors
+    /// An address can't be bound.
+    pub async fn start(
+        mut self,
+        addresses: &[SocketAddr],
+        namespace: &str,
+        timing: Option<Timing>,
+    ) -> Result<Process, ProcessError> {
+        for &address in addresses {
+            let caches = self.caches.clone();
+            let readiness = Readiness::new(move || caches.unsynced());
+            let server = windlass_metrics::serve(address, self.registry.clone(), readiness).await;
+            let server = server.map_err(|error| ProcessError::Serve(address, error))?;
+            self.background.spawn("metrics", server);
+        }
+        // A separate connection, so that a renewal does not wait behind other requests.
+        self.connection.rate = None;
+        let client = connect(&self.kubeconfig, &self.connection, &self.requests).await?;
+        let caches = self.caches.clone();
+        let ready = async move { caches.wait_synced().await };
+        let name = self.identity.field_manager;
+        let lead = Lead::start(client, name, namespace, timing, &self.registry, ready)?;
+        Ok(Process {
+            writer: Writer::new(self.client.clone(), name).with_gate(lead.gate()),
+            lead,
+            setup: self,
+        })
+    }
+}
+
+/// The work of a process.
+pub trait Controllers {
+    /// Why the process can't run.
+    type Error: From<ProcessError>;
+
+    /// Starts the workers. It may first wait for the caches, and until the process leads.
+    fn start(
+        &self,
+        process: &Process,
+        workers: &mut Tasks,
+    ) -> impl Future<Output = Result<(), Self::Error>> + Send;
+
+    /// Closes the queues, so that no new reconcile starts.
+    fn close(&self);
+}
+
+/// A process that has started.
+pub struct Process {
+    /// Its client, metrics, events and caches.
+    pub setup: Setup,
+    /// Whether it leads.
+    pub lead: Lead,
+    /// Writes only while it leads.
+    pub writer: Writer,
+}
+
+impl Process {
+    /// Runs until `shutdown` is done. Then it closes the queues, waits briefly for current writes, and releases the
+    /// lease.
+    ///
+    /// # Errors
+    /// The controllers can't start, or the process was the leader and no longer is.
+    pub async fn run<C: Controllers>(
+        self,
+        controllers: &C,
+        shutdown: impl Future<Output = ()>,
+    ) -> Result<(), C::Error> {
+        let mut workers = Tasks::default();
+        let work = async {
+            controllers.start(&self, &mut workers).await?;
+            workers.join().await;
+            tracing::error!("the workers have ended");
+            Ok(())
+        };
+        let result = tokio::select! {
+            biased;
+            why = self.lead.lost() => {
+                tracing::error!(why, "this process is no longer the leader; it exits");
+                Err(ProcessError::LeadershipLost(why).into())
+            }
+            result = work => result,
+            () = shutdown => {
+                tracing::info!("ending");
+                Ok(())
+            }
+        };
+        controllers.close();
+        if result.is_ok() {
+            self.lead.drain().await;
+        }
+        drop(workers);
+        self.lead.release().await;
+        self.setup.events.drain(EVENTS_TIMEOUT).await;
+        self.setup.caches.stop();
+        result
+    }
+}
