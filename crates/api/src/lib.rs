@@ -20,6 +20,7 @@ pub mod binding;
 pub mod conditions;
 pub mod crd;
 pub mod eviction;
+pub mod finalizers;
 pub mod key;
 pub mod labels;
 pub mod member;

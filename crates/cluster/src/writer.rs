@@ -29,6 +29,7 @@ use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use windlass_api::finalizers;
 
 use crate::apply_body::escaped;
 use crate::error::ApiError;
@@ -152,11 +153,11 @@ impl Writer {
     where
         K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned,
     {
-        if object.finalizers().iter().any(|known| known == finalizer) {
+        if finalizers::has(object, finalizer) {
             return Ok(None);
         }
         let mut changed = object.clone();
-        changed.finalizers_mut().push(finalizer.to_owned());
+        finalizers::add(&mut changed, finalizer);
         self.replace(&changed).await.map(Some)
     }
 
@@ -174,9 +175,7 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Clone + Serialize + DeserializeOwned,
     {
         let mut changed = object.clone();
-        changed
-            .finalizers_mut()
-            .retain(|finalizer| !finalizers.contains(&&**finalizer));
+        finalizers::remove(&mut changed, finalizers);
         match self.replace(&changed).await {
             Ok(live) => Ok(Some(live)),
             Err(ApiError::NotFound(_)) => Ok(None),

@@ -134,14 +134,11 @@ impl Member {
         if work.metadata.deletion_timestamp.is_some() {
             return Ok(());
         }
-        let mut held = work.clone();
-        if !is_held(work) {
-            held.finalizers_mut().push(FINALIZER.to_owned());
-            held = self.writer.replace(&held).await?;
-            self.observe_work(held.clone());
+        if let Some(held) = self.writer.add_finalizer(work, FINALIZER).await? {
+            self.observe_work(held);
         }
         let kind = ApiResource::erase::<AppliedWork>(&());
-        let (name, uid) = (held.name_any(), held.uid());
+        let (name, uid) = (work.name_any(), work.uid());
         self.writer
             .delete_dyn(&kind, None, &name, uid.as_deref(), Propagation::Orphan)
             .await

@@ -10,6 +10,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DeserializeGuard, ObjectMeta};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
+use windlass_api::finalizers;
 use windlass_cluster::{ApiError, clock};
 use windlass_status::Digest;
 
@@ -287,24 +288,22 @@ impl<C: Component> Shared<C> {
         format!("{}/finalizer", self.reconciler)
     }
 
-    /// Sees to it that the finalizer is there; tells whether it was not.
+    /// Adds the finalizer. Returns whether it was missing.
     async fn add_finalizer(&self, pass: &mut Pass<C>) -> Result<bool, Error> {
-        let finalizer = self.finalizer();
-        let there = pass.object.finalizers();
-        if there.contains(&finalizer) {
+        if finalizers::has(&pass.object, &self.finalizer()) {
             return Ok(false);
         }
-        let all: Vec<&String> = there.iter().chain([&finalizer]).collect();
-        let meta = self.patch_finalizers(pass, &all).await?;
+        let mut changed = pass.object.clone();
+        finalizers::add(&mut changed, &self.finalizer());
+        let meta = self.patch_finalizers(pass, changed.finalizers()).await?;
         *pass.object.meta_mut() = meta;
         Ok(true)
     }
 
     async fn remove_finalizer(&self, pass: &Pass<C>) -> Result<(), ApiError> {
-        let own = self.finalizer();
-        let finalizers = pass.object.finalizers();
-        let left: Vec<&String> = finalizers.iter().filter(|f| **f != own).collect();
-        match self.patch_finalizers(pass, &left).await {
+        let mut changed = pass.object.clone();
+        finalizers::remove(&mut changed, &[&self.finalizer()]);
+        match self.patch_finalizers(pass, changed.finalizers()).await {
             Err(ApiError::NotFound(_)) => Ok(()),
             other => other.map(drop),
         }
@@ -314,7 +313,7 @@ impl<C: Component> Shared<C> {
     async fn patch_finalizers(
         &self,
         pass: &Pass<C>,
-        all: &[&String],
+        all: &[String],
     ) -> Result<ObjectMeta, ApiError> {
         let meta = pass.object.meta();
         let steps = json!([

@@ -30,7 +30,7 @@ use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Opts, Registry};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Cache, RequestCounter, Writer};
@@ -341,15 +341,7 @@ impl Members {
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
         let mut changed = (*cluster).clone();
-        if !changed
-            .finalizers()
-            .iter()
-            .any(|f| f == labels::MEMBER_FINALIZER)
-        {
-            changed
-                .finalizers_mut()
-                .push(labels::MEMBER_FINALIZER.to_owned());
-        }
+        finalizers::add(&mut changed, labels::MEMBER_FINALIZER);
         let name = cluster.name_any();
         changed
             .labels_mut()

@@ -9,7 +9,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::names::{is_name, master_snapshot};
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::placement::open::OpenRun;
@@ -214,7 +214,7 @@ impl Actor {
     /// Releases runs that are being deleted, with their approval requests. Their changes stay.
     pub(super) async fn release_runs(&self, placement: &ObjectKey) -> Result<(), ApiError> {
         for run in self.world.runs.of(placement) {
-            let is_held = run.finalizers().iter().any(|f| f == labels::RUN_FINALIZER);
+            let is_held = finalizers::has(&*run, labels::RUN_FINALIZER);
             if run.metadata.deletion_timestamp.is_none() || !is_held {
                 continue;
             }

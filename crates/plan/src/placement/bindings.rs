@@ -14,7 +14,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ApplyStrategy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_api::{ObjectKey, Time, labels, names};
+use windlass_api::{ObjectKey, Time, finalizers, labels, names};
 use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
@@ -279,14 +279,7 @@ fn existing(
     let mut next = (**live).clone();
     let mut gone = false;
     if live.metadata.deletion_timestamp.is_none() {
-        if !next
-            .finalizers()
-            .iter()
-            .any(|f| f == labels::WORK_FINALIZER)
-        {
-            next.finalizers_mut()
-                .push(labels::WORK_FINALIZER.to_owned());
-        }
+        finalizers::add(&mut next, labels::WORK_FINALIZER);
         removal::note(&mut next, inputs.picture.strategy());
         match decisions.get(live.spec.target_cluster.as_str()) {
             Some(decision) => keep(inputs, &mut next, decision),
