@@ -21,8 +21,8 @@ pub const GROUP: &str = "addons.windlass.dev";
 /// Their one version.
 pub const VERSION: &str = "v1alpha1";
 
-/// AddonRepository is a repository of Helm charts, classic (`https://`, `http://`) or OCI (`oci://`), that
-/// the hub watches. What it offers stands as AddonCharts.
+/// AddonRepository is a Helm chart repository that the hub watches, either classic (`https://`, `http://`) or OCI
+/// (`oci://`). The hub lists its charts as AddonCharts.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "addons.windlass.dev",
@@ -70,9 +70,9 @@ pub const VERSION: &str = "v1alpha1";
 )]
 #[serde(rename_all = "camelCase")]
 pub struct RepositorySpec {
-    /// Where it is: `https://host/path` or `http://host/path` of a classic repository, whose index is
-    /// `index.yaml` below it; or `oci://host/path/chart` of one chart in a registry, `oci://host/path` with
-    /// `charts` of several. Without user name or password: those stand in the Secret of `secretRef`.
+    /// URL of the repository. For a classic repository, use the `https://host/path` or `http://host/path` that contains
+    /// `index.yaml`. For a registry, use `oci://host/path/chart` for one chart, or `oci://host/path` with `charts` for
+    /// several. Put the user name and password in the Secret that `secretRef` names, not in the URL.
     #[schemars(
         length(min = 1, max = 2048),
         regex(pattern = r"^(https?|oci)://.+$"),
@@ -84,23 +84,23 @@ pub struct RepositorySpec {
     /// Secret in the hub's namespace with `username` and `password`, or `token`, or `.dockerconfigjson`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretReference>,
-    /// Secret in the hub's namespace with `ca.crt`, and with `tls.crt` and `tls.key` where the server asks
-    /// for a client's certificate.
+    /// Secret in the hub's namespace with `ca.crt`. Add `tls.crt` and `tls.key` if the server requires a client
+    /// certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cert_secret_ref: Option<SecretReference>,
-    /// Does not check the server's certificate; absent means it is checked.
+    /// If true, the hub does not verify the server's certificate. Defaults to false.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub insecure_skip_verify: Option<bool>,
-    /// OCI only: whether the registry speaks plain HTTP; absent means that it does on a loopback host alone.
+    /// Whether the registry uses plain HTTP (OCI only). Defaults to true for a loopback host, and to false otherwise.
     #[serde(skip_serializing_if = "Option::is_none", rename = "plainHTTP")]
     pub plain_http: Option<bool>,
-    /// Which charts: of a classic repository only these are kept; below an OCI url these names are looked
-    /// up. Absent means all that a classic repository has, and the one chart that an OCI url names.
+    /// Names of the charts. For a classic repository, the hub keeps only these charts. For OCI, it looks them up under
+    /// the URL. Defaults to all charts of a classic repository, or to the one chart that an OCI URL names.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 500), inner(length(min = 1, max = 250)),
         extend("x-kubernetes-list-type" = "set"))]
     pub charts: Option<Vec<String>>,
-    /// How often the repository is read, such as `10m`; absent means 5m. At least 30s, at most 24h.
+    /// How often the hub reads the repository, such as `10m`. Must be from 30s to 24h. Defaults to 5m.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 32),
@@ -109,7 +109,7 @@ pub struct RepositorySpec {
              "message": "interval must be a duration from 30s to 24h, such as 5m"}])
     )]
     pub interval: Option<String>,
-    /// How long one reading may take, such as `2m`; absent means 60s. At least 1s, at most 10m.
+    /// Time limit for one read of the repository, such as `2m`. Must be from 1s to 10m. Defaults to 60s.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 32),
@@ -118,11 +118,11 @@ pub struct RepositorySpec {
              "message": "timeout must be a duration from 1s to 10m, such as 60s"}])
     )]
     pub timeout: Option<String>,
-    /// Makes no attempt while true. What is placed stays as it is.
+    /// If true, the hub stops reading the repository. Placed resources stay unchanged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspend: Option<bool>,
-    /// How many versions of each chart are kept, newest first; absent means 250. Those that Addons use are
-    /// kept besides.
+    /// Number of versions to keep for each chart, newest first. Defaults to 250. The hub also keeps the versions that
+    /// Addons use.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub max_versions: Option<i32>,
@@ -131,52 +131,51 @@ pub struct RepositorySpec {
 /// Names a Secret in the hub's own namespace.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct SecretReference {
-    /// Its name.
+    /// Name of the Secret.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
 }
 
-/// What the hub knows of a repository. Written by the hub alone.
+/// Only the hub writes the status of a repository.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RepositoryStatus {
-    /// Ready, Synced, and at most one of Reconciling and Stalled; those two are absent when they do not
-    /// apply.
+    /// Ready, Synced, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Generation that the status is about.
+    /// Generation that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// When the repository was last read.
+    /// When the hub last read the repository.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_successful_fetch_time: Option<Time>,
-    /// Digest of what decides where and as whom it was read then: url, charts, TLS options and the
-    /// Secrets, of whose content it gives no hint. What was read with others is no evidence that these work.
+    /// Digest of the settings of the last successful read: url, charts, TLS options and Secrets. It reveals nothing
+    /// about the content of the Secrets. A read with other settings does not prove that the current ones work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fetched_spec_digest: Option<String>,
-    /// The same of the last attempt, whatever came of it: with another one, an attempt is due at once.
+    /// Digest of the settings of the last attempt, successful or not. If they change, the hub tries again immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempted_spec_digest: Option<String>,
-    /// When the repository was last read and all AddonCharts written.
+    /// When the hub last read the repository and wrote all AddonCharts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_successful_sync_time: Option<Time>,
-    /// When the next attempt is due. Absent means now.
+    /// When the next attempt is due. If unset, it is due now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_sync_time: Option<Time>,
-    /// How many attempts in a row have failed to read it; stays at 5.
+    /// Number of consecutive failed attempts to read the repository. The count stops at 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub consecutive_fetch_failures: Option<i32>,
-    /// Value of the annotation `windlass.dev/sync-requested-at` that the last attempt answered.
+    /// Value of the annotation `windlass.dev/sync-requested-at` that the last attempt handled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_handled_sync_request: Option<String>,
-    /// How many charts it offers; absent until it was read once.
+    /// Number of charts in the repository. Unset until the first successful read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chart_count: Option<i32>,
-    /// How many entries were left out when it was last read, for they have no valid name or version.
+    /// Number of entries that the last read skipped because they have no valid name or version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped_entries: Option<i32>,
-    /// The first of them, each as chart and version; the hub's log has more.
+    /// Chart and version of the first skipped entries. The hub's log lists more.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 5))]
     pub first_skipped_entries: Option<Vec<String>>,

@@ -11,7 +11,7 @@ use crate::placement::{
 };
 use crate::snapshot::ClusterDecision;
 
-/// ClusterResourceBinding says which snapshot of a placement one cluster runs, and how it fares there.
+/// ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -49,9 +49,9 @@ use crate::snapshot::ClusterDecision;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct BindingSpec {
-    /// Where the binding stands in its life.
+    /// Lifecycle state of the binding.
     pub state: BindingState,
-    /// Master resource snapshot that the cluster runs; empty until first rolled out.
+    /// Master resource snapshot that the cluster runs. Empty until the first rollout.
     pub resource_snapshot_name: String,
     /// ResourceOverride snapshots in effect, sorted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -61,11 +61,11 @@ pub struct BindingSpec {
     pub cluster_resource_override_snapshots: Option<Vec<String>>,
     /// Policy snapshot that chose the cluster.
     pub scheduling_policy_snapshot_name: String,
-    /// The member cluster.
+    /// Name of the member cluster.
     pub target_cluster: String,
-    /// Why the cluster was chosen.
+    /// Why the scheduler chose the cluster.
     pub cluster_decision: ClusterDecision,
-    /// How manifests are applied there.
+    /// How to apply manifests on the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub apply_strategy: Option<ApplyStrategy>,
 }
@@ -116,7 +116,7 @@ impl From<BindingState> for String {
     }
 }
 
-/// How the placement fares on the cluster. Written by delivery alone.
+/// Status of the placement on the cluster. Only the delivery controller writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BindingStatus {
@@ -132,7 +132,7 @@ pub struct BindingStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub diffed_placements: Option<Vec<DiffedResourcePlacement>>,
-    /// Extension: objects that are no longer wanted, and that can't be deleted.
+    /// Extension: objects that are no longer desired but can't be deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
@@ -140,17 +140,17 @@ pub struct BindingStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Extension: digest of the desired state that this status is about (hex SHA-256).
+    /// Extension: digest (hex SHA-256) of the desired state that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_digest: Option<String>,
-    /// Extension: resource snapshot that this status is about.
+    /// Extension: resource snapshot that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_snapshot_name: Option<String>,
-    /// Extension: since when the cluster has not been ready with what it was given; absent when it is, and
-    /// while it is given nothing. Counts for spec.strategy.timeout of the placement.
+    /// Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready
+    /// or has no desired state. The placement's spec.strategy.timeout counts from this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_since: Option<Time>,
-    /// Extension: digest of the desired state (hex SHA-256) that processingSince is about.
+    /// Extension: digest (hex SHA-256) of the desired state that processingSince refers to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
 }

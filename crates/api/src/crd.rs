@@ -188,7 +188,7 @@ fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
                 kind: "ResourceBinding",
                 plural: "resourcebindings",
                 short: "rb",
-                about: "ResourceBinding says which snapshot of a ResourcePlacement one cluster runs, and how it fares \
+                about: "ResourceBinding records which snapshot of a ResourcePlacement one cluster runs, and its status \
                         there.",
             },
             &[STORAGE_VERSION][..],

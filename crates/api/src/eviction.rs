@@ -6,8 +6,8 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// ClusterResourcePlacementEviction takes what a ClusterResourcePlacement has placed off one cluster, within
-/// the placement's disruption budget.
+/// ClusterResourcePlacementEviction removes the resources of a ClusterResourcePlacement from one cluster, within the
+/// placement's disruption budget.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -34,12 +34,12 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "camelCase")]
 pub struct EvictionSpec {
-    /// The ClusterResourcePlacement.
+    /// Name of the ClusterResourcePlacement.
     #[schemars(length(max = 255), extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf",
          "message": "placementName is immutable; create another eviction"}]))]
     pub placement_name: String,
-    /// The member cluster that its resources are taken off.
+    /// Name of the member cluster to remove the resources from.
     #[schemars(length(max = 255), extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf",
          "message": "clusterName is immutable; create another eviction"}]))]
@@ -50,7 +50,7 @@ pub struct EvictionSpec {
     pub retry: Option<EvictionRetry>,
 }
 
-/// What becomes of an eviction that is not allowed now.
+/// How the hub handles an eviction that is not currently allowed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum EvictionRetry {
     /// It has failed.
@@ -67,20 +67,20 @@ impl EvictionSpec {
     }
 }
 
-/// What came of an eviction. Written by the hub alone.
+/// Result of the eviction. Only the hub writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EvictionStatus {
     /// Valid, Executed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conditions: Option<Vec<Condition>>,
-    /// Extension: UID of the binding that is deleted for this eviction. Noted before that is asked for: once
-    /// that binding goes, the eviction is executed, whatever has come to the cluster since.
+    /// Extension: UID of the binding that this eviction deletes. The hub records it before it requests the deletion.
+    /// Once that binding is deleted, the eviction counts as executed, even if the cluster has received resources since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evicting: Option<String>,
 }
 
-/// ClusterResourcePlacementDisruptionBudget says how many clusters evictions may take from the
+/// ClusterResourcePlacementDisruptionBudget limits how many clusters evictions may remove from the
 /// ClusterResourcePlacement of the same name.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
@@ -100,18 +100,18 @@ pub struct EvictionStatus {
     {"rule": "!(has(self.maxUnavailable) && has(self.minAvailable))",
      "message": "maxUnavailable and minAvailable are mutually exclusive"}]))]
 pub struct DisruptionBudgetSpec {
-    /// Most clusters that may be unavailable: a number, or a percentage of those that the placement is meant
-    /// to be on, rounded up. Not for PickAll, which has no such number.
+    /// Maximum number of unavailable clusters: a number, or a percentage of the placement's target count, rounded up.
+    /// Not allowed for PickAll, which has no target count.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0",
-         "message": "maxUnavailable must be a number from 0, or a percentage from 0% to 100%"}]))]
+         "message": "maxUnavailable must be a non-negative number or a percentage from 0% to 100%"}]))]
     pub max_unavailable: Option<IntOrString>,
-    /// Fewest clusters that have to stay available: a number, or a percentage of those that the placement is
-    /// meant to be on, rounded up. For PickAll, a number.
+    /// Minimum number of clusters that must stay available: a number, or a percentage of the placement's target count,
+    /// rounded up. Must be a number for PickAll.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0",
-         "message": "minAvailable must be a number from 0, or a percentage from 0% to 100%"}]))]
+         "message": "minAvailable must be a non-negative number or a percentage from 0% to 100%"}]))]
     pub min_available: Option<IntOrString>,
 }

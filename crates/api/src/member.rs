@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::placement::TaintEffect;
 
-/// MemberCluster is a cluster that has joined, or is to join, the fleet.
+/// MemberCluster is a cluster that has joined the fleet or will join it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "cluster.kubernetes-fleet.io",
@@ -69,13 +69,13 @@ use crate::placement::TaintEffect;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct MemberClusterSpec {
-    /// Identity with which the member's agent reaches the hub.
+    /// Identity that the member's agent uses to access the hub.
     pub identity: Identity,
     /// How often the member reports, in seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 600), extend("default" = 60))]
     pub heartbeat_period_seconds: Option<i32>,
-    /// What keeps placements away.
+    /// Taints that keep placements off the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub taints: Option<Vec<Taint>>,
@@ -101,16 +101,16 @@ pub struct Identity {
     pub namespace: Option<String>,
 }
 
-/// Keeps placements that don't tolerate it away.
+/// A taint repels placements that don't tolerate it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Taint {
-    /// Key.
+    /// Key of the taint.
     pub key: String,
-    /// Value.
+    /// Value of the taint.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// Effect.
+    /// Effect of the taint.
     pub effect: TaintEffect,
 }
 
@@ -162,7 +162,7 @@ impl Leaving {
     }
 }
 
-/// What is known of a member cluster.
+/// Latest information about the member cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberClusterStatus {
@@ -173,7 +173,7 @@ pub struct MemberClusterStatus {
     /// Properties by name, such as `kubernetes-fleet.io/node-count`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub properties: Option<BTreeMap<String, PropertyValue>>,
-    /// Capacity and use.
+    /// Resource capacity and usage.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_usage: Option<ResourceUsage>,
     /// One entry per agent.
@@ -188,9 +188,9 @@ pub struct MemberClusterStatus {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PropertyValue {
-    /// The value; a quantity where selectors use it.
+    /// Value of the property. Must be a quantity if selectors use it.
     pub value: String,
-    /// When it was read.
+    /// When the value was observed.
     pub observation_time: Time,
 }
 
@@ -198,32 +198,32 @@ pub struct PropertyValue {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceUsage {
-    /// Total of all nodes.
+    /// Total capacity of all nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub capacity: Option<BTreeMap<String, Quantity>>,
-    /// What pods may use.
+    /// Resources that pods may use.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allocatable: Option<BTreeMap<String, Quantity>>,
-    /// What pods have not requested.
+    /// Resources that pods have not requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub available: Option<BTreeMap<String, Quantity>>,
-    /// When it was read.
+    /// When the usage was observed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observation_time: Option<Time>,
 }
 
-/// What one agent reported.
+/// Status that one agent reported.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentStatus {
-    /// `MemberAgent` and others.
+    /// Type of the agent, such as `MemberAgent`.
     #[serde(rename = "type")]
     pub type_: String,
     /// Joined, Healthy.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Last time the member was heard of.
+    /// Time of the last heartbeat from the member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_received_heartbeat: Option<Time>,
 }

@@ -24,13 +24,13 @@ use crate::raw::RawValue;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterResourceOverrideSpec {
-    /// The one placement that the override is for; absent means all.
+    /// The placement that the override applies to. If unset, it applies to all placements.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement: Option<PlacementRef>,
-    /// The objects; a Namespace stands for everything in it, too.
+    /// Objects to override. Selecting a Namespace also selects everything in it.
     #[schemars(length(min = 1, max = 20))]
     pub cluster_resource_selectors: Vec<ResourceSelectorTerm>,
-    /// What changes where.
+    /// The changes to make, and the clusters to make them on.
     pub policy: OverridePolicy,
 }
 
@@ -50,13 +50,13 @@ pub struct ClusterResourceOverrideSpec {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceOverrideSpec {
-    /// The one placement that the override is for; absent means all.
+    /// The placement that the override applies to. If unset, it applies to all placements.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement: Option<PlacementRef>,
-    /// The objects, in the override's own namespace.
+    /// Objects to override, in the override's own namespace.
     #[schemars(length(min = 1, max = 20))]
     pub resource_selectors: Vec<ResourceSelector>,
-    /// What changes where.
+    /// The changes to make, and the clusters to make them on.
     pub policy: OverridePolicy,
 }
 
@@ -72,7 +72,7 @@ pub struct PlacementRef {
     pub scope: Option<ResourceScope>,
 }
 
-/// Which kind of placement is meant.
+/// Scope of the placement, which determines its kind.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ResourceScope {
     /// A ClusterResourcePlacement.
@@ -85,7 +85,7 @@ pub enum ResourceScope {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceSelector {
-    /// API group; empty means the core group.
+    /// API group. Empty means the core group.
     pub group: String,
     /// API version.
     pub version: String,
@@ -95,20 +95,20 @@ pub struct ResourceSelector {
     pub name: String,
 }
 
-/// What changes where.
+/// The changes to make, and the clusters to make them on.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OverridePolicy {
-    /// The rules; every one that matches a cluster applies, in order, up to a Delete.
+    /// Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
     #[schemars(length(min = 1, max = 20))]
     pub override_rules: Vec<OverrideRule>,
 }
 
-/// What changes on the clusters that a selector matches.
+/// Changes for the clusters that a selector matches.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OverrideRule {
-    /// The clusters, by label: absent means none, a list without terms means all.
+    /// Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_selector: Option<ClusterSelector>,
     /// Whether objects are patched or left out; absent means JSONPatch.
@@ -121,7 +121,7 @@ pub struct OverrideRule {
     pub json_patch_overrides: Option<Vec<JsonPatchOverride>>,
 }
 
-/// What a rule does to an object.
+/// How a rule changes an object.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum OverrideType {
     /// It is patched.
@@ -135,11 +135,12 @@ pub enum OverrideType {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct JsonPatchOverride {
-    /// What is done.
+    /// The operation to perform.
     pub op: JsonPatchOperator,
     /// JSON pointer of the field (RFC 6901).
     pub path: String,
-    /// The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+    /// Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+    /// strings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<RawValue>,
 }
@@ -171,7 +172,7 @@ pub enum JsonPatchOperator {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterResourceOverrideSnapshotSpec {
-    /// The override's spec at that time.
+    /// The override's spec at the time of the snapshot.
     pub override_spec: ClusterResourceOverrideSpec,
     /// Hash of the spec.
     #[schemars(with = "String", extend("format" = "byte"))]
@@ -194,7 +195,7 @@ pub struct ClusterResourceOverrideSnapshotSpec {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceOverrideSnapshotSpec {
-    /// The override's spec at that time.
+    /// The override's spec at the time of the snapshot.
     pub override_spec: ResourceOverrideSpec,
     /// Hash of the spec.
     #[schemars(with = "String", extend("format" = "byte"))]

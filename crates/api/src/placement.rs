@@ -75,16 +75,16 @@ pub use self::strategy::*;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct PlacementSpec {
-    /// What to place: the union of all selectors.
+    /// Resources to place. The placement includes every resource that matches any selector.
     #[schemars(length(min = 1, max = 100))]
     pub resource_selectors: Vec<ResourceSelectorTerm>,
-    /// Where to place it; absent means every cluster.
+    /// Policy that selects the clusters. Defaults to all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy: Option<PlacementPolicy>,
     /// How changes reach the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strategy: Option<RolloutStrategy>,
-    /// How many old policy and resource snapshots are kept; absent means 10.
+    /// Number of old policy and resource snapshots to keep. Defaults to 10.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000), extend("default" = 10))]
     pub revision_history_limit: Option<i32>,
@@ -103,20 +103,20 @@ pub enum StatusReportingScope {
     NamespaceAccessible,
 }
 
-/// One way of choosing resources on the hub.
+/// Selects resources on the hub.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceSelectorTerm {
-    /// API group; empty means the core group.
+    /// API group. Empty means the core group.
     pub group: String,
     /// API version.
     pub version: String,
     /// Kind of the object.
     pub kind: String,
-    /// Exact name; excludes `labelSelector`.
+    /// Exact name of the object. Mutually exclusive with `labelSelector`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// Labels of the objects; with neither name nor selector every object of the kind matches.
+    /// Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label_selector: Option<LabelSelector>,
     /// For a Namespace: whether its contents come along.
@@ -125,7 +125,7 @@ pub struct ResourceSelectorTerm {
     pub selection_scope: Option<SelectionScope>,
 }
 
-/// What selecting a Namespace brings along.
+/// Which resources a selected Namespace includes.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum SelectionScope {
     /// Just the Namespace object.

@@ -12,7 +12,8 @@ use crate::member::{AgentStatus, PropertyValue, ResourceUsage};
 use crate::placement::{ApplyStrategy, PatchDetail, ReportBackStrategy};
 use crate::raw::RawObject;
 
-/// InternalMemberCluster is where a member's agent learns whether it belongs to the fleet, and reports.
+/// InternalMemberCluster tells a member's agent whether the cluster belongs to the fleet, and holds the agent's
+/// reports.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "cluster.kubernetes-fleet.io",
@@ -35,7 +36,7 @@ use crate::raw::RawObject;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct InternalMemberClusterSpec {
-    /// Whether the cluster is to be in the fleet.
+    /// Whether the cluster should be in the fleet.
     pub state: MembershipState,
     /// How often the agent reports, in seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,17 +86,17 @@ impl From<MembershipState> for String {
     }
 }
 
-/// What the member's agents report.
+/// The member's agents report this status.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InternalMemberClusterStatus {
-    /// Whether the properties could be collected.
+    /// Conditions that show whether the agent could collect the properties.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conditions: Option<Vec<Condition>>,
     /// Properties by name, such as `kubernetes-fleet.io/node-count`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub properties: Option<BTreeMap<String, PropertyValue>>,
-    /// Capacity and use.
+    /// Resource capacity and usage.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_usage: Option<ResourceUsage>,
     /// One entry per agent.
@@ -106,7 +107,7 @@ pub struct InternalMemberClusterStatus {
     pub namespaces: Option<BTreeMap<String, String>>,
 }
 
-/// Work is what one placement wants on one cluster, or a part of it.
+/// Work holds some or all of the manifests of one placement for one cluster.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -123,13 +124,13 @@ pub struct InternalMemberClusterStatus {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct WorkSpec {
-    /// The objects.
+    /// The objects to apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workload: Option<WorkloadTemplate>,
-    /// How they are applied.
+    /// How to apply the objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub apply_strategy: Option<ApplyStrategy>,
-    /// Whether their status is mirrored to the hub.
+    /// Whether to mirror the status of the objects to the hub.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub report_back_strategy: Option<ReportBackStrategy>,
 }
@@ -138,37 +139,37 @@ pub struct WorkSpec {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadTemplate {
-    /// Whole objects; their order defines their ordinals.
+    /// Complete objects. Their order defines their ordinals.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifests: Option<Vec<RawObject>>,
 }
 
-/// How a Work fares. Written by the agent alone.
+/// Only the agent writes the status of a Work.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkStatus {
     /// Applied, Available, DiffReported, StatusTrimmed.
     pub conditions: Vec<Condition>,
-    /// One per object.
+    /// One entry per object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifest_conditions: Option<Vec<ManifestCondition>>,
 }
 
-/// How one object fares.
+/// Status of one object.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ManifestCondition {
-    /// Which object.
+    /// Identifies the object.
     pub identifier: WorkResourceIdentifier,
     /// Applied, Available, DiffReported.
     pub conditions: Vec<Condition>,
-    /// What somebody changed on the member.
+    /// Changes made to the object on the member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drift_details: Option<DriftDetails>,
     /// How the member's object differs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub diff_details: Option<DiffDetails>,
-    /// The object's status, mirrored.
+    /// Mirrored status of the object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub back_reported_status: Option<BackReportedStatus>,
 }
@@ -200,17 +201,17 @@ pub struct WorkResourceIdentifier {
     pub name: Option<String>,
 }
 
-/// What somebody changed on the member.
+/// Changes made to the object on the member.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DriftDetails {
-    /// When it was last looked at.
+    /// When the drift was last checked.
     pub observation_time: Time,
     /// Generation of the member's object.
     pub observed_in_member_cluster_generation: i64,
-    /// When it was first seen.
+    /// When the drift was first seen.
     pub first_drifted_observed_time: Time,
-    /// What differs.
+    /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_drifts: Option<Vec<PatchDetail>>,
 }
@@ -219,14 +220,14 @@ pub struct DriftDetails {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiffDetails {
-    /// When it was last looked at.
+    /// When the difference was last checked.
     pub observation_time: Time,
-    /// Generation of the member's object; absent when it does not exist.
+    /// Generation of the member's object. Unset when it does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_in_member_cluster_generation: Option<i64>,
-    /// When it was first seen.
+    /// When the difference was first seen.
     pub first_diffed_observed_time: Time,
-    /// What differs.
+    /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_diffs: Option<Vec<PatchDetail>>,
 }
@@ -238,6 +239,6 @@ pub struct BackReportedStatus {
     /// apiVersion, kind and status of the object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_status: Option<RawObject>,
-    /// When it was read.
+    /// When the status was observed.
     pub observation_time: Time,
 }

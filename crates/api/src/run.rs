@@ -16,7 +16,7 @@ pub const DELETION_STAGE: &str = "kubernetes-fleet.io/deleteStage";
 /// Form of the durations in this API.
 pub const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+$";
 
-/// ClusterStagedUpdateRun brings one version of a ClusterResourcePlacement to its clusters, stage by stage.
+/// ClusterStagedUpdateRun rolls out one version of a ClusterResourcePlacement to its clusters, stage by stage.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -77,17 +77,17 @@ pub struct UpdateRunSpec {
     /// Name of the placement; it must use strategy External. Immutable.
     #[schemars(length(max = 255))]
     pub placement_name: String,
-    /// Index of the resource snapshot to roll out; empty or absent means the latest, as the content is when
-    /// the run is initialized. Immutable.
+    /// Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+    /// initialized. Immutable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_snapshot_index: Option<String>,
-    /// Name of the strategy that says which stages there are. Immutable.
+    /// Name of the strategy that defines the stages. Immutable.
     pub staged_rollout_strategy_name: String,
     /// What the run is to do; absent means Initialize.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Initialize"))]
     pub state: Option<RunState>,
-    /// Extension: how many of all clusters of the run may fail; absent means that failures don't end it.
+    /// Extension: how many clusters may fail in the whole run. If unset, failures don't end the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_threshold: Option<FailureThreshold>,
     /// Extension: what happens when a cluster comes or goes while the run is under way; absent means Skip.
@@ -95,7 +95,7 @@ pub struct UpdateRunSpec {
     pub membership_changes: Option<MembershipChanges>,
 }
 
-/// What a run is to do.
+/// Desired state of the run.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
 pub enum RunState {
     /// Stages are computed; nothing moves.
@@ -107,7 +107,7 @@ pub enum RunState {
     Stop,
 }
 
-/// What happens when a cluster comes or goes while a run is under way.
+/// How a run in progress handles clusters that are added or removed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
 pub enum MembershipChanges {
     /// A cluster that leaves is skipped, one that joins waits for the next run.
@@ -125,12 +125,11 @@ pub struct FailureThreshold {
     /// down. The run stops when more have failed.
     #[schemars(extend("pattern" = "^(100|[1-9]?[0-9])%$"))]
     pub max_failures: IntOrString,
-    /// What counts as failed; absent means everything.
+    /// Kinds of failure to count. Defaults to all kinds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 3))]
     pub count: Option<Vec<FailureKind>>,
-    /// How long a cluster that was updated may take to become available before it counts as Unavailable;
-    /// absent means 5m.
+    /// Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = DURATION_PATTERN))]
     pub unavailable_after: Option<String>,
@@ -139,7 +138,7 @@ pub struct FailureThreshold {
     pub on_exceeded: Option<OnExceeded>,
 }
 
-/// Ways for a cluster to fail.
+/// A kind of cluster failure.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum FailureKind {
     /// Its version could not be made or applied.
@@ -150,7 +149,7 @@ pub enum FailureKind {
     Timeout,
 }
 
-/// What happens when too many clusters have failed.
+/// Action to take when too many clusters have failed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
 pub enum OnExceeded {
     /// The run fails; clusters stay as they are.
@@ -160,24 +159,24 @@ pub enum OnExceeded {
     Rollback,
 }
 
-/// What became of a run so far.
+/// Progress of the run.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct UpdateRunStatus {
     /// Index of the policy snapshot that chose the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_snapshot_index_used: Option<String>,
-    /// How many clusters it chose.
+    /// Number of clusters that the policy snapshot chose.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(transform = crate::raw::plain_integer)]
     pub policy_observed_cluster_count: Option<i64>,
-    /// Index of the resource snapshot that is rolled out.
+    /// Index of the resource snapshot that the run rolls out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_snapshot_index_used: Option<String>,
-    /// How the placement had manifests applied when the run was initialized.
+    /// The placement's apply strategy at the time the run was initialized.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied_strategy: Option<ApplyStrategy>,
-    /// The strategy as it was then.
+    /// The update strategy at the time the run was initialized.
     #[serde(
         rename = "stagedUpdateStrategySnapshot",
         skip_serializing_if = "Option::is_none"
@@ -186,44 +185,43 @@ pub struct UpdateRunStatus {
     /// The stages, in order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stages_status: Option<Vec<StageStatus>>,
-    /// The stage that removes what is no longer placed.
+    /// The stage that removes resources that are no longer placed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deletion_stage_status: Option<StageStatus>,
     /// Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Extension: clusters that were chosen after the run was initialized, by name; they wait for the next
-    /// run.
+    /// Extension: names of the clusters chosen after the run was initialized. They wait for the next run.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1000))]
     pub joined_clusters: Option<Vec<String>>,
-    /// Extension: the way back, in the order in which it is gone: the stages from the last that was begun,
-    /// each with its clusters from the last that was moved.
+    /// Extension: progress of the rollback, in rollback order. The stage that started last comes first. Within a stage,
+    /// the cluster that was updated last comes first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback_status: Option<Vec<StageStatus>>,
 }
 
-/// What became of a stage.
+/// Status of a stage.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StageStatus {
-    /// Its name.
+    /// Name of the stage.
     pub stage_name: String,
-    /// Its clusters, in order.
+    /// Clusters of the stage, in order.
     pub clusters: Vec<ClusterStatus>,
-    /// Tasks before its first cluster.
+    /// Tasks that run before the stage updates its first cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1))]
     pub before_stage_task_status: Option<Vec<TaskStatus>>,
-    /// Tasks after its last cluster.
+    /// Tasks that run after the stage updates its last cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2))]
     pub after_stage_task_status: Option<Vec<TaskStatus>>,
-    /// When its first cluster was begun with.
+    /// When the stage started to update its first cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_time: Option<Time>,
-    /// When it was done.
+    /// When the stage finished.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub end_time: Option<Time>,
     /// Progressing, Succeeded.
@@ -232,23 +230,23 @@ pub struct StageStatus {
     pub conditions: Option<Vec<Condition>>,
 }
 
-/// What became of a cluster.
+/// Status of a cluster in the run.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterStatus {
-    /// Its name.
+    /// Name of the cluster.
     pub cluster_name: String,
-    /// ResourceOverride snapshots that it gets, fixed when the run was initialized.
+    /// ResourceOverride snapshots for the cluster, chosen when the run was initialized.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_override_snapshots: Option<Vec<NamespacedName>>,
-    /// ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+    /// ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_resource_override_snapshots: Option<Vec<String>>,
     /// Started, Succeeded; extensions: Skipped, InReach.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Extension: what it had before the run moved it; absent when the run has not moved it.
+    /// Extension: state of the cluster before the run updated it. Unset if the run has not updated it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous: Option<ClusterVersion>,
 }
@@ -257,7 +255,7 @@ pub struct ClusterStatus {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterVersion {
-    /// Name of the resource snapshot; absent means that it had none.
+    /// Name of the resource snapshot. Unset if the cluster had none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_snapshot_name: Option<String>,
     /// ResourceOverride snapshots.
@@ -266,19 +264,19 @@ pub struct ClusterVersion {
     /// ClusterResourceOverride snapshots.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_resource_override_snapshots: Option<Vec<String>>,
-    /// How manifests were applied, where that was another way than the run's.
+    /// The previous apply strategy, if it differs from the run's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub apply_strategy: Option<ApplyStrategy>,
 }
 
-/// What became of a task.
+/// Status of a task.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TaskStatus {
-    /// What kind of task.
+    /// Type of the task.
     #[serde(rename = "type")]
     pub type_: TaskType,
-    /// Name of the request, of an Approval.
+    /// Name of the approval request for an Approval task.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approval_request_name: Option<String>,
     /// ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -287,7 +285,7 @@ pub struct TaskStatus {
     pub conditions: Option<Vec<Condition>>,
 }
 
-/// ClusterStagedUpdateStrategy says in which stages clusters are updated.
+/// ClusterStagedUpdateStrategy defines the stages in which a run updates clusters.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -312,25 +310,25 @@ pub struct UpdateStrategySpec {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StageConfig {
-    /// Its name; part of the names of approval requests.
+    /// Name of the stage. The names of its approval requests include it.
     #[schemars(length(max = 63), extend("pattern" = "^[a-z0-9]+$"))]
     pub name: String,
-    /// Labels of its clusters; empty means all of them, absent none.
+    /// Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label_selector: Option<LabelSelector>,
-    /// Label whose whole number decides the order of clusters, before their names.
+    /// Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sorting_label_key: Option<String>,
-    /// How many clusters are updated at once: a number, or a percentage of the stage's, rounded down, one at
-    /// least; absent means 1.
+    /// Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
+    /// least 1. Defaults to 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = 1, "pattern" = "^(100|[1-9][0-9]?)%$"))]
     pub max_concurrency: Option<IntOrString>,
-    /// Tasks before its first cluster.
+    /// Tasks that run before the stage updates its first cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1))]
     pub before_stage_tasks: Option<Vec<StageTask>>,
-    /// Tasks after its last cluster.
+    /// Tasks that run after the stage updates its last cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2))]
     pub after_stage_tasks: Option<Vec<StageTask>>,
@@ -343,10 +341,10 @@ pub struct StageConfig {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StageTask {
-    /// What kind of task.
+    /// Type of the task.
     #[serde(rename = "type")]
     pub type_: TaskType,
-    /// How long is waited, of a TimedWait.
+    /// How long a TimedWait task waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = DURATION_PATTERN))]
     pub wait_time: Option<String>,
@@ -363,7 +361,7 @@ pub enum TaskType {
     Approval,
 }
 
-/// ClusterApprovalRequest asks a person whether a run may go on.
+/// ClusterApprovalRequest asks a person whether a run may continue.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.kubernetes-fleet.io",
@@ -398,20 +396,20 @@ pub enum TaskType {
 pub struct ApprovalRequestSpec {
     /// Name of the run.
     pub parent_stage_rollout: String,
-    /// Name of its stage.
+    /// Name of the stage.
     pub target_stage: String,
 }
 
-/// What was answered.
+/// The response to the request.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApprovalRequestStatus {
-    /// Approved (a person writes it), ApprovalAccepted (the hub does).
+    /// A person sets Approved. The hub sets ApprovalAccepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Extension: the user who approved, stamped at admission from the request; nobody can claim to be
-    /// another.
+    /// Extension: the user who approved. Admission records the name from the API request, so users can't claim another
+    /// name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approved_by: Option<String>,
 }

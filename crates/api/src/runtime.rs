@@ -20,8 +20,8 @@ pub const GROUP: &str = "workloads.windlass.dev";
 /// Its one version.
 pub const VERSION: &str = "v1alpha1";
 
-/// Runtime is a server that talks to a provider of AI models: image, replicas, provider, and what its pods need.
-/// The operator makes the objects for it, and says in the status how they stand.
+/// Runtime is a server that connects to an AI model provider. It specifies the image, replicas, provider and pod
+/// requirements. The operator creates the objects for it and reports their state in the status.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "workloads.windlass.dev",
@@ -73,26 +73,27 @@ pub const VERSION: &str = "v1alpha1";
 )]
 #[serde(rename_all = "camelCase")]
 pub struct RuntimeSpec {
-    /// What runs.
+    /// The container image to run.
     pub image: Image,
-    /// How many pods; absent means 1. With 0 nothing runs, and that counts as ready.
+    /// Number of pods. Defaults to 1. A Runtime with 0 replicas runs nothing and counts as ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1000))]
     pub replicas: Option<i32>,
-    /// Whom it talks to, and as whom.
+    /// The model provider and its credentials.
     pub provider: Provider,
-    /// Secrets in the namespace with which the image is pulled. Nothing is made or changed while one is missing.
+    /// Secrets in the same namespace for pulling the image. While one is missing, the operator creates and changes
+    /// nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 20),
         extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub image_pull_secrets: Option<Vec<SecretName>>,
-    /// How long things may take.
+    /// Timeouts of the server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeouts: Option<Timeouts>,
-    /// How it is reached.
+    /// The Service that exposes the Runtime.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<ServicePart>,
-    /// What each pod needs and may use.
+    /// Resource requests and limits of each pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
     /// Labels and annotations for the pods.
@@ -109,7 +110,7 @@ pub struct RuntimeSpec {
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "has(self.tag) != has(self.digest)", "message": "image needs exactly one of tag and digest"}]))]
 pub struct Image {
-    /// Where it is, without tag and digest, such as `registry.example.com/ai/gateway`.
+    /// Image repository without tag or digest, such as `registry.example.com/ai/gateway`.
     #[schemars(
         length(min = 1, max = 255),
         regex(
@@ -117,11 +118,11 @@ pub struct Image {
         )
     )]
     pub repository: String,
-    /// Tag.
+    /// Image tag.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), regex(pattern = r"^[A-Za-z0-9_][-A-Za-z0-9_.]*$"))]
     pub tag: Option<String>,
-    /// Digest, which no push changes: `sha256:` and 64 hexadecimal digits.
+    /// Image digest: `sha256:` and 64 hexadecimal digits. A push can't change the image that a digest refers to.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71), regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
     pub digest: Option<String>,
@@ -130,7 +131,7 @@ pub struct Image {
     pub pull_policy: Option<PullPolicy>,
 }
 
-/// When an image is pulled.
+/// When to pull the image.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum PullPolicy {
     /// For each container.
@@ -157,14 +158,14 @@ impl PullPolicy {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Provider {
-    /// What it speaks.
+    /// Type of the provider's API.
     #[serde(rename = "type")]
     pub type_: ProviderType,
-    /// Which model is asked for unless a request says otherwise.
+    /// Model to use if a request does not name one.
     #[schemars(length(min = 1, max = 256))]
     pub model: String,
-    /// Where it is, `http://…` or `https://…`, without user name and password; absent means where the image
-    /// looks for it.
+    /// URL of the provider, `http://…` or `https://…`, without a user name or password. If unset, the image uses its
+    /// default.
     #[serde(rename = "baseURL", skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 2048),
@@ -174,11 +175,11 @@ pub struct Provider {
              "message": "baseURL must be a URL with a host, such as https://models.example.com/v1"}])
     )]
     pub base_url: Option<String>,
-    /// Where the credentials are. The pod gets them as `RUNTIME_PROVIDER_CREDENTIALS`; the operator never reads
-    /// them.
+    /// Secret key that holds the credentials. The pod receives them as `RUNTIME_PROVIDER_CREDENTIALS`. The operator
+    /// never reads them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials_secret_ref: Option<SecretKey>,
-    /// Further values out of Secrets, each as an environment variable of the pod.
+    /// Additional values from Secrets. The pod receives each as an environment variable.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 20),
         extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["env"]))]
@@ -216,12 +217,13 @@ pub struct SecretKey {
         regex(pattern = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key in it. Whether the Secret has it shows only when a pod starts: the operator does not look inside.
+    /// Key in the Secret. The operator does not read the Secret's data, so a missing key shows up only when a pod
+    /// starts.
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: String,
 }
 
-/// A value in a Secret, and the environment variable that it becomes.
+/// Maps a value in a Secret to an environment variable.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct SecretVariable {
     /// Name of the Secret.
@@ -230,23 +232,25 @@ pub struct SecretVariable {
         regex(pattern = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key in it; as that of credentialsSecretRef.
+    /// Key in the Secret. The operator does not read the Secret's data, so a missing key shows up only when a pod
+    /// starts.
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: String,
-    /// Name of the variable. Those that begin with `RUNTIME_` are the operator's.
+    /// Name of the variable. The prefix `RUNTIME_` is reserved for the operator.
     #[schemars(
         length(min = 1, max = 128),
         regex(pattern = r"^[A-Za-z_][A-Za-z0-9_]*$"),
         extend("x-kubernetes-validations" = [
-            {"rule": "!self.startsWith('RUNTIME_')", "message": "env must not begin with RUNTIME_, which is the operator's"}])
+            {"rule": "!self.startsWith('RUNTIME_')",
+             "message": "env must not begin with RUNTIME_, which is reserved for the operator"}])
     )]
     pub env: String,
 }
 
-/// Names a Secret of the Runtime's namespace.
+/// Names a Secret in the Runtime's namespace.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct SecretName {
-    /// Its name.
+    /// Name of the Secret.
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$")
@@ -258,15 +262,16 @@ pub struct SecretName {
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Timeouts {
-    /// An answer of the provider.
+    /// Seconds to wait for a response from the provider.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3600))]
     pub provider_request_seconds: Option<i32>,
-    /// The time between two parts of an answer that streams.
+    /// Seconds to wait between two parts of a streaming response.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3600))]
     pub stream_idle_seconds: Option<i32>,
-    /// The requests under way when a pod ends; absent means 30. The pod is given 6 s more than that.
+    /// Seconds to wait for in-flight requests when a pod terminates. Defaults to 30. The pod's grace period is 6
+    /// seconds longer.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3600))]
     pub shutdown_drain_seconds: Option<i32>,
@@ -278,7 +283,7 @@ pub struct ServicePart {
     /// Its type; absent means ClusterIP.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
-    /// Its port; absent means 9000. The pods listen on 9000 always.
+    /// Port of the Service. Defaults to 9000. The pods always listen on 9000.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
@@ -312,7 +317,7 @@ impl RuntimeSpec {
     /// Port of the pods, and of the Service unless it says otherwise.
     pub const PORT: i32 = 9000;
 
-    /// How many pods there are to be.
+    /// Desired number of pods.
     #[must_use]
     pub fn desired_replicas(&self) -> i32 {
         self.replicas.unwrap_or(1)

@@ -62,7 +62,7 @@ macro_rules! scoped {
             pub metadata: ObjectMeta,
             /// What is wanted.
             pub spec: $spec,
-            /// What is.
+            /// Observed state.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub status: Option<$status>,
         }

@@ -32,19 +32,19 @@ use crate::raw::RawObject;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct PolicySnapshotSpec {
-    /// The policy, without PickN's number.
+    /// The policy, without numberOfClusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy: Option<PlacementPolicy>,
-    /// Hash of the policy, without PickN's number.
+    /// Hash of the policy, without numberOfClusters.
     #[schemars(with = "String", extend("format" = "byte"))]
     pub policy_hash: ByteString,
 }
 
-/// What the scheduler decided.
+/// The scheduler's decisions.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PolicySnapshotStatus {
-    /// Placement generation that the decisions are for.
+    /// Placement generation that the decisions apply to.
     #[serde(rename = "observedCRPGeneration")]
     pub observed_crp_generation: i64,
     /// `Scheduled`.
@@ -57,18 +57,18 @@ pub struct PolicySnapshotStatus {
     pub cluster_decisions: Option<Vec<ClusterDecision>>,
 }
 
-/// Whether a cluster was chosen, and why.
+/// Whether the scheduler chose a cluster, and why.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterDecision {
-    /// The cluster.
+    /// Name of the cluster.
     pub cluster_name: String,
-    /// Chosen or not.
+    /// Whether the scheduler chose the cluster.
     pub selected: bool,
-    /// Its score; absent where nothing was scored.
+    /// Score of the cluster. Unset if the scheduler did not score it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_score: Option<ClusterScore>,
-    /// Why, in words.
+    /// Human-readable reason for the decision.
     pub reason: String,
 }
 
@@ -76,7 +76,7 @@ pub struct ClusterDecision {
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterScore {
-    /// Sum over the preferred affinity terms.
+    /// Total score from the preferred affinity terms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub affinity_score: Option<i32>,
     /// Topology spread score.
@@ -111,7 +111,7 @@ pub struct ResourceSnapshotSpec {
     pub selected_resources: Vec<RawObject>,
 }
 
-/// Declared by the API; nothing writes it.
+/// The API declares this status, but nothing writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceSnapshotStatus {

@@ -26,7 +26,7 @@ pub struct AppliedWorkSpec {
     pub work_namespace: String,
 }
 
-/// The inventory.
+/// Inventory of applied objects.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AppliedWorkStatus {
@@ -38,7 +38,7 @@ pub struct AppliedWorkStatus {
     pub digest: Option<String>,
 }
 
-/// One object of the inventory.
+/// One object in the inventory.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AppliedResourceMeta {
@@ -63,27 +63,28 @@ pub struct AppliedResourceMeta {
     /// Name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// UID on the member; absent until applied.
+    /// UID on the member. Unset until applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uid: Option<String>,
     /// Extension: whether we made the object or took it over.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
-    /// Extension: generation on the member after our last apply.
+    /// Extension: generation on the member after Windlass last applied the object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<i64>,
     /// Extension: digest of the manifest as last applied (hex SHA-256).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
-    /// Extension: of an object that was taken over, whether other field managers have given up the manifest's fields.
+    /// Extension: whether other field managers have released the manifest's fields. Applies to objects that Windlass
+    /// took over.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manages_fields: Option<bool>,
-    /// Extension: the first eight characters of the UID of the hub's object that it was made from.
+    /// Extension: the first eight characters of the UID of the source object on the hub.
     #[serde(rename = "sourceUID", skip_serializing_if = "Option::is_none")]
     pub source_uid: Option<String>,
 }
 
-/// Whether we made an object or took it over.
+/// Whether Windlass created the object or took it over.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Origin {
     /// We made it; removal deletes it.

@@ -9,7 +9,10 @@ use super::tables::OK;
 const STAGES: &[(&str, &str)] = &[
     ("{name: a}", OK),
     ("{name: a}, {name: b}", OK),
-    ("{name: a}, {name: b}, {name: a}", "same name twice"),
+    (
+        "{name: a}, {name: b}, {name: a}",
+        "stage names must be unique",
+    ),
     ("{name: A}", "name"),
     ("{name: a, maxConcurrency: 3}", OK),
     ("{name: a, maxConcurrency: 25%}", OK),

@@ -266,11 +266,11 @@ const SPECS: &[(&str, &str)] = &[
     ),
     (
         "{scheduling: {tolerations: [{key: a, operator: Exists, value: b}]}}",
-        "with operator Exists there is no value",
+        "value must be empty when operator is Exists",
     ),
     (
         "{scheduling: {tolerations: [{value: b}]}}",
-        "without it there is a key",
+        "other operators require a key",
     ),
     (
         "{scheduling: {tolerations: [{key: a, tolerationSeconds: 5}]}}",

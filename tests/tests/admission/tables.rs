@@ -134,7 +134,7 @@ pub const FIELDS: &[(&str, &str)] = &[
     ),
     (
         "policy: {tolerations: [{key: a, value: b}, {key: a, value: b}]}",
-        "tolerations must not be the same twice",
+        "tolerations must not contain duplicates",
     ),
     // The strategy.
     ("strategy: {type: External}", OK),
@@ -450,7 +450,7 @@ pub const CLUSTERS: &[(&str, &str)] = &[
     ),
     (
         "identity: {kind: User, name: a}, taints: [{key: a, effect: NoSchedule}, {key: a, effect: NoSchedule}]",
-        "taints must not be the same twice",
+        "taints must not contain duplicates",
     ),
     (
         "identity: {kind: User, name: a}, deleteOptions: {validationMode: Skip}",

@@ -33,7 +33,7 @@ pub fn member_clusters(fleet: &Fleet) {
         (
             "a".to_owned(),
             taints(&[taint("k", "v"), taint("l", ""), taint("k", "v")]),
-            "taints must not be the same twice",
+            "taints must not contain duplicates",
         ),
         (
             "a".to_owned(),

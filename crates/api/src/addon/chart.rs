@@ -5,7 +5,7 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// AddonChart is one chart that an AddonRepository offers, and its versions. Written by the hub alone.
+/// AddonChart lists the versions of one chart in an AddonRepository. Only the hub writes it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "addons.windlass.dev",
@@ -33,25 +33,25 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ChartSpec {
-    /// The AddonRepository.
+    /// Name of the AddonRepository.
     #[schemars(length(max = 253))]
     pub repository: String,
-    /// Name of the chart, as the repository spells it.
+    /// Name of the chart, as it appears in the repository.
     #[schemars(length(max = 250))]
     pub chart: String,
-    /// What the newest version says of itself, at most 500 characters.
+    /// Description of the newest version, at most 500 characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub description: Option<String>,
-    /// The newest version that is neither a prerelease nor deprecated; if all are, the newest.
+    /// The newest version that is neither a prerelease nor deprecated. If there is none, this is the newest version.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub latest: Option<String>,
-    /// Newest first, by semantic version.
+    /// Versions of the chart, sorted by semantic version, newest first.
     #[schemars(length(max = 2000))]
     pub versions: Vec<ChartVersion>,
-    /// How many versions the repository has besides, for the list is bounded: those that Addons use are
-    /// kept first, then the newest.
+    /// Number of versions that do not fit in the list. The hub first keeps the versions that Addons use, then the
+    /// newest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted_versions: Option<i32>,
 }
@@ -60,31 +60,31 @@ pub struct ChartSpec {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChartVersion {
-    /// As the repository spells it.
+    /// The version, as it appears in the repository.
     #[schemars(length(max = 256))]
     pub version: String,
-    /// SHA-256 of the chart's archive (classic), or digest of its manifest with `sha256:` before it (OCI).
+    /// SHA-256 of the chart's archive (classic), or digest of its manifest with the prefix `sha256:` (OCI).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 140))]
     pub digest: Option<String>,
-    /// When it was made, by the repository's word.
+    /// Creation time that the repository reports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub created: Option<Time>,
-    /// Version of what is in the chart.
+    /// Version of the application in the chart.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub app_version: Option<String>,
-    /// Versions of Kubernetes that it says it runs on.
+    /// Kubernetes versions that the chart declares support for.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub kube_version: Option<String>,
-    /// The repository says that it should not be used any more.
+    /// Whether the repository marks this version as deprecated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deprecated: Option<bool>,
-    /// A library chart: it can't be placed by itself.
+    /// Whether this is a library chart. You can't place a library chart by itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub library: Option<bool>,
-    /// Where its archive is, relative to the repository's url or absolute; the first is used.
+    /// URLs of the archive, absolute or relative to the repository's URL. The hub uses the first one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4), inner(length(max = 2048)))]
     pub urls: Option<Vec<String>>,

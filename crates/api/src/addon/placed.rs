@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::placement::{PlacementPolicy, RolloutStrategy};
 use crate::raw::any_object;
 
-/// Addon is a chart of an AddonRepository, rendered with the values given and placed on member clusters.
+/// Addon renders a chart from an AddonRepository with the given values and places it on member clusters.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "addons.windlass.dev",
@@ -58,34 +58,33 @@ use crate::raw::any_object;
     {"rule": "has(self.releaseName) == has(oldSelf.releaseName) && (!has(self.releaseName) || self.releaseName == oldSelf.releaseName)",
      "message": "releaseName is immutable; create another Addon"}]))]
 pub struct AddonSpec {
-    /// The chart.
+    /// The chart to render.
     pub chart: ChartChoice,
-    /// Namespace that the chart is rendered for, on the hub and on the members. The hub makes it if it is
-    /// not there, and never removes it.
+    /// Namespace to render the chart for, on the hub and on the members. The hub creates it if it does not exist, and
+    /// never deletes it.
     #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"),
         extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf", "message": "namespace is immutable; create another Addon"}]))]
     pub namespace: String,
-    /// Name that the chart is rendered with, Helm's release name; absent means that of the Addon.
+    /// Helm release name to render the chart with. Defaults to the name of the Addon.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 53),
         regex(pattern = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$")
     )]
     pub release_name: Option<String>,
-    /// Values, over those of the chart.
+    /// Values that override the chart's defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object")]
     pub values: Option<Value>,
-    /// What becomes of a newer version within the range, and of a version that the repository has
-    /// published anew; absent means Manual.
+    /// How the hub handles a newer version in the range, or a republished version. Defaults to Manual.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub update_policy: Option<UpdatePolicy>,
-    /// What the chart is told about the clusters; absent means what Helm assumes by itself.
+    /// Cluster capabilities to render the chart with. If unset, Helm uses its defaults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub capabilities: Option<Capabilities>,
-    /// Reserved namespaces that the chart may write to, such as `kube-system`. Never one of the hub's own (`fleet-*`,
-    /// `windlass-*`).
+    /// Reserved namespaces that the chart may write to, such as `kube-system`. The hub's own namespaces (`fleet-*`,
+    /// `windlass-*`) are not allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 10),
@@ -95,9 +94,9 @@ pub struct AddonSpec {
              "message": "reservedNamespaces must not name the hub's own namespaces (fleet-*, windlass-*)"}])
     )]
     pub reserved_namespaces: Option<Vec<String>>,
-    /// How long it may take until what the Addon asks for is available on every cluster, such as `30m`; absent
-    /// means that there is no limit. Then Ready is False with reason `Timeout`, and Stalled says so; the hub goes
-    /// on all the same. At least 1s, at most 168h.
+    /// Time limit for the Addon to become available on every cluster, such as `30m`. After that, Ready is False with
+    /// reason `Timeout` and Stalled reports the timeout, but the hub keeps trying. Must be from 1s to 168h. If unset,
+    /// there is no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 32),
@@ -106,7 +105,7 @@ pub struct AddonSpec {
              "message": "timeout must be a duration from 1s to 168h, such as 30m"}])
     )]
     pub timeout: Option<String>,
-    /// Where it goes.
+    /// Where to place the rendered chart.
     pub placement: AddonPlacement,
 }
 
@@ -114,20 +113,20 @@ pub struct AddonSpec {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChartChoice {
-    /// The AddonRepository.
+    /// Name of the AddonRepository.
     #[schemars(length(min = 1, max = 253))]
     pub repository: String,
-    /// Name of the chart, as the repository spells it.
+    /// Name of the chart, as it appears in the repository.
     #[schemars(length(min = 1, max = 250))]
     pub name: String,
-    /// One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2`, `1.2.x`; absent
-    /// means the newest that is no prerelease.
+    /// One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2` or `1.2.x`. Defaults to the
+    /// newest version that is not a prerelease.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub version: Option<String>,
 }
 
-/// What becomes of newer versions.
+/// How the hub handles newer versions of the chart.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum UpdatePolicy {
     /// They show in the status. What is placed stays until the spec asks for another version.
@@ -136,7 +135,7 @@ pub enum UpdatePolicy {
     Automatic,
 }
 
-/// What `helm template` is told about the clusters.
+/// Cluster capabilities that the hub passes to `helm template`.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Capabilities {
@@ -147,7 +146,7 @@ pub struct Capabilities {
         regex(pattern = r"^v?[0-9]+\.[0-9]+(\.[0-9]+)?([-+][0-9A-Za-z.+-]+)?$")
     )]
     pub kubernetes_version: Option<String>,
-    /// API versions that the clusters have besides those of Kubernetes, such as `monitoring.coreos.com/v1`.
+    /// API versions that the clusters serve in addition to the built-in ones, such as `monitoring.coreos.com/v1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 200),
@@ -162,13 +161,13 @@ pub struct Capabilities {
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "has(self.ref) != has(self.inline)", "message": "exactly one of ref and inline must be set"},
     {"rule": "has(self.ref) == has(oldSelf.ref) && (!has(self.ref) || self.ref.name == oldSelf.ref.name)",
-     "message": "which placement it is is immutable, for another one would take off what this one has placed; create another Addon"}]))]
+     "message": "the choice of placement is immutable because a change would remove the placed resources; \
+        create another Addon"}]))]
 pub struct AddonPlacement {
-    /// A ClusterResourcePlacement of the user's that selects what the Addon makes, by the label
-    /// `addons.windlass.dev/addon`.
+    /// Your own ClusterResourcePlacement, which selects the Addon's objects by the label `addons.windlass.dev/addon`.
     #[serde(skip_serializing_if = "Option::is_none", rename = "ref")]
     pub reference: Option<PlacementReference>,
-    /// The hub makes a ClusterResourcePlacement with this, of the Addon's name with `addon-` before it.
+    /// Settings for a ClusterResourcePlacement that the hub creates. It has the Addon's name with the prefix `addon-`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inline: Option<InlinePlacement>,
 }
@@ -176,7 +175,7 @@ pub struct AddonPlacement {
 /// Names a ClusterResourcePlacement.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct PlacementReference {
-    /// Its name.
+    /// Name of the ClusterResourcePlacement.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
 }
@@ -185,7 +184,7 @@ pub struct PlacementReference {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InlinePlacement {
-    /// Which clusters; absent means all.
+    /// Policy that selects the clusters. Defaults to all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy: Option<PlacementPolicy>,
     /// How a change rolls out.
@@ -193,87 +192,86 @@ pub struct InlinePlacement {
     pub strategy: Option<RolloutStrategy>,
 }
 
-/// What the hub knows of an Addon. Written by the hub alone.
+/// Only the hub writes the status of an Addon.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AddonStatus {
-    /// Ready, Rendered, and at most one of Reconciling and Stalled; those two are absent when they do not
-    /// apply.
+    /// Ready, Rendered, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// Generation that the status is about.
+    /// Generation that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Version of the chart that is rendered and handed to the placement, as the repository spells it.
+    /// Chart version that the hub rendered and passed to the placement, as it appears in the repository.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// The repository, chart and range that [`Self::version`] was chosen for.
+    /// The repository, chart and range for which the hub chose `version`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chosen_for: Option<ChartChoice>,
-    /// SHA-256 of that chart's archive, or digest of its manifest (OCI).
+    /// SHA-256 of the chart's archive, or digest of its manifest (OCI).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chart_digest: Option<String>,
-    /// A newer version within the range, or that version published anew, that `updatePolicy: Manual` holds
-    /// back.
+    /// Version that `updatePolicy: Manual` holds back: a newer one in the range, or the current one if it was
+    /// republished.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub available_version: Option<String>,
-    /// Digest of all that the render depends on: chart, values, names, Helm's version, capabilities.
+    /// Digest of all rendering inputs: chart, values, names, Helm version and capabilities.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub render_digest: Option<String>,
-    /// When that was rendered.
+    /// When the hub rendered the chart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rendered_at: Option<Time>,
-    /// Version of Helm that rendered it.
+    /// Version of Helm that rendered the chart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub helm_version: Option<String>,
-    /// The envelopes that hold the render. Only what is in them as listed here is placed; while one of them is
-    /// not so yet, its placement keeps what it has.
+    /// Envelopes that hold the rendered objects. The hub places their content only if it matches this list. Until every
+    /// envelope matches, the placement keeps its current resources.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1000))]
     pub envelopes: Option<Vec<RenderedEnvelope>>,
-    /// How many objects of each kind the render has.
+    /// Number of rendered objects of each kind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub objects: Option<BTreeMap<String, i32>>,
-    /// Hooks of the chart that are left out, as `kind/name (events)`; at most 50.
+    /// Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped_hooks: Option<Vec<String>>,
-    /// Kinds in the render, as `kind.group`, of which neither Kubernetes, nor the chart, nor the hub knows whether
-    /// they live in a namespace: it is assumed that they do. Their CRDs on the hub would tell. At most 20.
+    /// Rendered kinds, as `kind.group`, that the hub assumes are namespaced because neither Kubernetes, the chart nor
+    /// the hub defines their scope. To define it, install their CRDs on the hub. Lists at most 20.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub assumed_kinds: Option<Vec<String>>,
-    /// The chart renders differently each time it is asked: random values or dates are in it. They change
-    /// only when something else does.
+    /// Whether the chart renders differently each time because it contains random values or dates. These values change
+    /// only when something else changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_reproducible: Option<bool>,
-    /// How many attempts in a row have failed for a passing reason.
+    /// Number of consecutive attempts that failed with a transient error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub consecutive_failures: Option<i32>,
-    /// When the next attempt is due, after a failed one.
+    /// When the hub retries after a failed attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_attempt_time: Option<Time>,
-    /// The ClusterResourcePlacement.
+    /// Name of the ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement: Option<String>,
-    /// Since when the Addon has not been ready with what it is to come to; absent while it is.
+    /// Time since which the Addon has not been ready in its desired state. Unset while it is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_since: Option<Time>,
-    /// Digest (hex SHA-256) of what it is, or was last, to come to: its spec, and the chart and render that were
-    /// chosen for that.
+    /// Digest (hex SHA-256) of the current or most recent desired state: the spec, the chart chosen for it and the
+    /// rendered output.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
 }
 
-/// An envelope that an Addon has made: a ResourceEnvelope, or without a namespace a ClusterResourceEnvelope.
+/// An envelope created for an Addon: a ResourceEnvelope, or a ClusterResourceEnvelope if it has no namespace.
 #[derive(
     Serialize, Deserialize, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Default, JsonSchema,
 )]
 pub struct RenderedEnvelope {
-    /// Its namespace.
+    /// Namespace of the envelope.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Its name.
+    /// Name of the envelope.
     pub name: String,
-    /// SHA-256 of what it holds.
+    /// SHA-256 of the envelope's content.
     pub digest: String,
 }

@@ -74,7 +74,7 @@ const PLACEMENT: [Row; 17] = [
     (
         TOLERATIONS,
         "self.all(x, self.exists_one(y, x == y))",
-        "tolerations must not be the same twice",
+        "tolerations must not contain duplicates",
     ),
     (
         STRATEGY,
@@ -135,7 +135,7 @@ const MEMBER_CLUSTER: [Row; 3] = [
     (
         TAINTS,
         "self.all(x, self.exists_one(y, x == y))",
-        "taints must not be the same twice",
+        "taints must not contain duplicates",
     ),
 ];
 

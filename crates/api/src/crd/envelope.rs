@@ -63,7 +63,7 @@ fn schema(about: &str) -> Value {
             "metadata": { "type": "object" },
             "data": {
                 "type": "object",
-                "description": "The manifests. The keys are for people only.",
+                "description": "The manifests. The keys are informational only.",
                 "minProperties": 1,
                 "maxProperties": 50,
                 "additionalProperties": {

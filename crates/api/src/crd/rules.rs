@@ -20,7 +20,8 @@ const ROWS: [Row; 14] = [
         "Runtime",
         "",
         "size(self.metadata.name) < 64 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
-        "metadata.name must be the name of a Service: at most 63 lower-case letters, digits and '-', and a letter first",
+        "metadata.name must be the name of a Service: at most 63 lower-case letters, digits and '-', \
+         starting with a letter",
     ),
     (
         "MemberCluster",
@@ -113,7 +114,7 @@ const OVERRIDES: [(&str, &str, &str); 7] = [
     (
         RULE,
         "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)",
-        "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides, one of type Delete has none",
+        "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any",
     ),
     (
         TERM,
@@ -197,7 +198,7 @@ const RUNS: [(&str, &str, &str); 7] = [
     (
         SPEC,
         "!has(oldSelf.state) || oldSelf.state != 'Initialize' || !has(self.state) || self.state != 'Stop'",
-        "state cannot go from Initialize to Stop: nothing moves yet",
+        "state cannot go from Initialize to Stop: the run has not started",
     ),
     (
         SPEC,
@@ -286,7 +287,7 @@ fn add_runs(kind: &str, schema: &mut Value) {
                 schema,
                 "/properties/spec/properties/stages",
                 "self.all(x, self.exists_one(y, y.name == x.name))",
-                "stages must not have the same name twice",
+                "stage names must be unique",
             );
         }
         "ClusterApprovalRequest" | "ApprovalRequest" => {

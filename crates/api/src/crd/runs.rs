@@ -18,7 +18,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 kind: "StagedUpdateRun",
                 plural: "stagedupdateruns",
                 short: "sur",
-                about: "StagedUpdateRun brings one version of a ResourcePlacement to its clusters, stage by stage.",
+                about: "StagedUpdateRun rolls out one version of a ResourcePlacement to its clusters, stage by stage.",
             },
         ),
         (
@@ -27,7 +27,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 kind: "StagedUpdateStrategy",
                 plural: "stagedupdatestrategies",
                 short: "sus",
-                about: "StagedUpdateStrategy says in which stages the clusters of a ResourcePlacement are updated.",
+                about: "StagedUpdateStrategy defines the stages for updating the clusters of a ResourcePlacement.",
             },
         ),
         (
@@ -36,7 +36,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 kind: "ApprovalRequest",
                 plural: "approvalrequests",
                 short: "areq",
-                about: "ApprovalRequest asks a person whether a StagedUpdateRun may go on.",
+                about: "ApprovalRequest asks a person whether a StagedUpdateRun may continue.",
             },
         ),
     ];

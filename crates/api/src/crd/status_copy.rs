@@ -13,7 +13,7 @@ pub fn of(mut placement: Value) -> Value {
         .map(Value::take)
         .unwrap_or_default();
     status["description"] =
-        json!("The placement's status when it was copied, but for its StatusSynced condition.");
+        json!("The placement's status when it was copied, without its StatusSynced condition.");
     let column = |name: &str, type_: &str, path: &str| json!({ "name": name, "type": type_, "jsonPath": path });
     json!({
         "apiVersion": "apiextensions.k8s.io/v1",

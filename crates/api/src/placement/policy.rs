@@ -12,27 +12,27 @@ pub struct PlacementPolicy {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "PickAll"))]
     pub placement_type: Option<PlacementType>,
-    /// The clusters of PickFixed.
+    /// Names of the clusters to select with PickFixed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub cluster_names: Option<Vec<String>>,
-    /// How many clusters PickN wants.
+    /// Number of clusters to select with PickN.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub number_of_clusters: Option<i32>,
-    /// What the clusters must or should be like.
+    /// Requirements and preferences for clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub affinity: Option<Affinity>,
     /// How evenly PickN spreads over the values of a cluster label.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topology_spread_constraints: Option<Vec<TopologySpreadConstraint>>,
-    /// Taints that do not keep the placement away.
+    /// Taints that the placement tolerates.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub tolerations: Option<Vec<Toleration>>,
 }
 
-/// How clusters are chosen.
+/// How the scheduler chooses clusters.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum PlacementType {
     /// Every cluster that qualifies.
@@ -56,7 +56,7 @@ pub struct Affinity {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterAffinity {
-    /// A cluster that matches none of the terms is not chosen.
+    /// The scheduler does not choose a cluster that matches none of the terms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub required_during_scheduling_ignored_during_execution: Option<ClusterSelector>,
     /// The weights of all matching terms add up to a cluster's score.
@@ -68,46 +68,46 @@ pub struct ClusterAffinity {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterSelector {
-    /// The terms; any one suffices.
+    /// Selector terms. A cluster must match at least one.
     #[schemars(length(max = 10))]
     pub cluster_selector_terms: Vec<ClusterSelectorTerm>,
 }
 
-/// A weighted wish.
+/// A weighted preference.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PreferredClusterSelector {
-    /// Score of a match; negative repels.
+    /// Score for a matching cluster. A negative weight makes the cluster less preferred.
     #[schemars(range(min = -100, max = 100))]
     pub weight: i32,
-    /// What a matching cluster is like.
+    /// Term that describes the preferred clusters.
     pub preference: ClusterSelectorTerm,
 }
 
-/// Describes clusters by labels and properties; all parts have to hold.
+/// Selects clusters by labels and properties. A cluster must match all parts.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterSelectorTerm {
     /// Labels of the MemberCluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label_selector: Option<LabelSelector>,
-    /// Numeric tests of cluster properties; only in required terms.
+    /// Numeric requirements on cluster properties. Allowed only in required terms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub property_selector: Option<PropertySelector>,
-    /// Ranks clusters by a property; only in preferred terms.
+    /// Ranks clusters by a property. Allowed only in preferred terms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub property_sorter: Option<PropertySorter>,
 }
 
-/// Numeric tests of cluster properties.
+/// Numeric requirements on cluster properties.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PropertySelector {
-    /// The tests; all have to hold.
+    /// The requirements. A cluster must meet all of them.
     pub match_expressions: Vec<PropertySelectorRequirement>,
 }
 
-/// One numeric test.
+/// A numeric requirement on one property.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PropertySelectorRequirement {
@@ -155,7 +155,7 @@ pub struct TopologySpreadConstraint {
     pub when_unsatisfiable: Option<UnsatisfiableConstraintAction>,
 }
 
-/// What happens when a spread constraint can't be met.
+/// How the scheduler handles a spread constraint that it can't satisfy.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum UnsatisfiableConstraintAction {
     /// The cluster is not chosen.
@@ -164,7 +164,7 @@ pub enum UnsatisfiableConstraintAction {
     ScheduleAnyway,
 }
 
-/// Lets a placement onto clusters with a taint.
+/// Allows a placement on clusters that have a matching taint.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -174,7 +174,7 @@ pub enum UnsatisfiableConstraintAction {
      "message": "toleration key needs to be set, when operator is not Exists"},
 ]))]
 pub struct Toleration {
-    /// Taint key; empty with `Exists` means every taint.
+    /// Taint key. An empty key with `Exists` matches every taint.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// How key and value are compared.
@@ -189,7 +189,7 @@ pub struct Toleration {
     pub effect: Option<TaintEffect>,
 }
 
-/// Comparison of a [`Toleration`].
+/// How a toleration matches a taint.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum TolerationOperator {
     /// Key and value are equal.

@@ -4,20 +4,20 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What is selected, and its state in total and per cluster.
+/// The selected resources and their state, overall and per cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlacementStatus {
     /// The resources of the snapshot that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub selected_resources: Option<Vec<ResourceIdentifier>>,
-    /// Index of the snapshot that this status describes; empty when clusters disagree (External).
+    /// Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_index: Option<String>,
-    /// One entry per selected cluster, and one without a name per slot that found no cluster.
+    /// One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement_statuses: Option<Vec<PerClusterPlacementStatus>>,
-    /// The placement as a whole.
+    /// Conditions of the placement as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
@@ -29,7 +29,7 @@ pub struct PlacementStatus {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ResourceIdentifier {
-    /// API group; absent means the core group.
+    /// API group. Defaults to the core group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// API version.
@@ -38,10 +38,10 @@ pub struct ResourceIdentifier {
     pub kind: String,
     /// Name.
     pub name: String,
-    /// Namespace; absent for cluster-scoped objects.
+    /// Namespace. Unset for cluster-scoped objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The envelope that the object came in.
+    /// The envelope that contains the object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub envelope: Option<EnvelopeIdentifier>,
 }
@@ -80,10 +80,10 @@ pub enum EnvelopeType {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PerClusterPlacementStatus {
-    /// The cluster; absent for a slot that found none.
+    /// Name of the cluster. Unset if the scheduler found no cluster for this entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_name: Option<String>,
-    /// Index of the snapshot that this cluster's conditions are about.
+    /// Index of the snapshot that this cluster's conditions describe.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_index: Option<String>,
     /// ResourceOverride snapshots in effect.
@@ -104,7 +104,7 @@ pub struct PerClusterPlacementStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub diffed_placements: Option<Vec<DiffedResourcePlacement>>,
-    /// Extension: objects that are no longer wanted, and that can't be deleted.
+    /// Extension: objects that are no longer desired but can't be deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
@@ -125,7 +125,7 @@ pub struct NamespacedName {
     pub namespace: String,
 }
 
-/// An object that failed, and how.
+/// An object that failed, with the reason.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FailedResourcePlacement {
@@ -136,14 +136,14 @@ pub struct FailedResourcePlacement {
     pub condition: Condition,
 }
 
-/// Extension: an object that is no longer wanted, and that can't be deleted.
+/// Extension: an object that is no longer desired but can't be deleted.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LeftoverResourcePlacement {
     /// The object.
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
-    /// What it waits for.
+    /// Why the deletion is blocked.
     pub message: String,
 }
 
@@ -154,13 +154,13 @@ pub struct DriftedResourcePlacement {
     /// The object.
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
-    /// When the drift was last looked at.
+    /// When the drift was last checked.
     pub observation_time: Time,
     /// Generation of the member's object.
     pub target_cluster_observed_generation: i64,
     /// When the drift was first seen.
     pub first_drifted_observed_time: Time,
-    /// What differs.
+    /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_drifts: Option<Vec<PatchDetail>>,
 }
@@ -172,14 +172,14 @@ pub struct DiffedResourcePlacement {
     /// The object.
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
-    /// When the difference was last looked at.
+    /// When the difference was last checked.
     pub observation_time: Time,
-    /// Generation of the member's object; absent when it does not exist.
+    /// Generation of the member's object. Unset when it does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target_cluster_observed_generation: Option<i64>,
     /// When the difference was first seen.
     pub first_diffed_observed_time: Time,
-    /// What differs.
+    /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_diffs: Option<Vec<PatchDetail>>,
 }
@@ -190,10 +190,10 @@ pub struct DiffedResourcePlacement {
 pub struct PatchDetail {
     /// JSON pointer of the field.
     pub path: String,
-    /// The member's value; absent when the member has none.
+    /// The member's value. Unset when the member has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_in_member: Option<String>,
-    /// The hub's value; absent when the hub has none.
+    /// The hub's value. Unset when the hub has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_in_hub: Option<String>,
 }

@@ -14,51 +14,50 @@ pub struct RolloutStrategy {
         {"rule": "!(self != 'External' && oldSelf == 'External')",
          "message": "cannot change rollout strategy type from 'External' to other types"}]))]
     pub type_: Option<RolloutStrategyType>,
-    /// Bounds of a rolling update; only with type RollingUpdate.
+    /// Limits of a rolling update. Allowed only with type RollingUpdate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rolling_update: Option<RollingUpdateConfig>,
-    /// How manifests are applied on the members.
+    /// How to apply manifests on the members.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub apply_strategy: Option<ApplyStrategy>,
-    /// What happens on the members when the placement is deleted.
+    /// How to handle placed objects when the placement is deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete_strategy: Option<DeleteStrategy>,
-    /// Whether member status is mirrored to the hub.
+    /// Whether to mirror the status of placed objects to the hub.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub report_back_strategy: Option<ReportBackStrategy>,
-    /// Extension: how long a cluster that answers may take to be ready with what it was given, as 10m or
-    /// 1h30m. Then its first condition that is not True gets the reason Timeout. Absent means 10m; 0s: there
-    /// is no limit.
+    /// Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
+    /// that, its first condition that is not True gets the reason Timeout. Defaults to 10m. Use 0s for no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = r"^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$"))]
     pub timeout: Option<String>,
-    /// Extension: fields that are left to the clusters. They are set when an object is created; later differences are
-    /// ignored.
+    /// Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
+    /// differences.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ignore_differences: Option<Vec<IgnoredDifferences>>,
 }
 
-/// Extension: fields of some objects that are left to the clusters.
+/// Extension: fields of the matching objects that the clusters control.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IgnoredDifferences {
-    /// API group; absent means the core group.
+    /// API group. Defaults to the core group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// Kind.
     pub kind: String,
-    /// Namespace; absent means every one.
+    /// Namespace of the objects. If unset, all namespaces match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Name; absent means every object of the kind.
+    /// Name of the object. If unset, every object of the kind matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// The fields, as JSON pointers: /spec/replicas.
+    /// Fields to ignore, as JSON pointers such as /spec/replicas.
     #[schemars(length(min = 1), inner(regex(pattern = "^/")))]
     pub json_pointers: Vec<String>,
 }
 
-/// Who rolls out.
+/// Type of the rollout, which determines who drives it.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum RolloutStrategyType {
     /// The hub, within bounds.
@@ -67,11 +66,11 @@ pub enum RolloutStrategyType {
     External,
 }
 
-/// Bounds of a rolling update.
+/// Limits of a rolling update.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RollingUpdateConfig {
-    /// Clusters that may be not ready: a number, or a percentage of the target, rounded up.
+    /// Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "25%", "pattern" = "^((100|[0-9]{1,2})%|[0-9]+)$"))]
     pub max_unavailable: Option<IntOrString>,
@@ -85,7 +84,7 @@ pub struct RollingUpdateConfig {
     pub unavailable_period_seconds: Option<i64>,
 }
 
-/// How manifests are applied on the members.
+/// How to apply manifests on the members.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApplyStrategy {
@@ -93,7 +92,7 @@ pub struct ApplyStrategy {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "PartialComparison"))]
     pub comparison_option: Option<ComparisonOption>,
-    /// Whether drifted objects are overwritten.
+    /// Whether to overwrite drifted objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Always"))]
     pub when_to_apply: Option<WhenToApply>,
@@ -101,13 +100,13 @@ pub struct ApplyStrategy {
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "ClientSideApply"))]
     pub type_: Option<ApplyStrategyType>,
-    /// Owners other than ours are permitted on the object.
+    /// Whether an object may have owners other than Windlass.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allow_co_ownership: Option<bool>,
     /// Options of server-side apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_side_apply_config: Option<ServerSideApplyConfig>,
-    /// What happens to objects that exist already and are not ours.
+    /// How to handle existing objects that Windlass does not own.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Always"))]
     pub when_to_take_over: Option<WhenToTakeOver>,
@@ -122,7 +121,7 @@ pub enum ComparisonOption {
     FullComparison,
 }
 
-/// Whether drifted objects are overwritten.
+/// Whether to overwrite drifted objects.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToApply {
     /// Always.
@@ -142,7 +141,7 @@ pub enum ApplyStrategyType {
     ReportDiff,
 }
 
-/// What happens to objects that exist already and are not ours.
+/// How to handle existing objects that Windlass does not own.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToTakeOver {
     /// They are taken over.
@@ -157,22 +156,22 @@ pub enum WhenToTakeOver {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServerSideApplyConfig {
-    /// Conflicts are resolved in our favour.
+    /// If true, Windlass takes over conflicting fields.
     #[serde(rename = "force", skip_serializing_if = "Option::is_none")]
     pub force_conflicts: Option<bool>,
 }
 
-/// What happens on the members when the placement is deleted.
+/// How to handle placed objects when the placement is deleted.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DeleteStrategy {
-    /// Whether placed objects are removed or left.
+    /// Whether to delete or keep placed objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Delete"))]
     pub propagation_policy: Option<DeletePropagationPolicy>,
 }
 
-/// Whether placed objects are removed or left.
+/// Whether to delete or keep placed objects.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum DeletePropagationPolicy {
     /// They stay, unowned.
@@ -181,14 +180,14 @@ pub enum DeletePropagationPolicy {
     Delete,
 }
 
-/// Whether member status is mirrored to the hub.
+/// Whether to mirror the status of placed objects to the hub.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "!(self.type == 'Mirror' && !has(self.destination))",
      "message": "when reportBackStrategy.type is Mirror, a destination must be specified"}]))]
 pub struct ReportBackStrategy {
-    /// Mirror, or not.
+    /// Whether to mirror the status of placed objects to the hub.
     #[serde(rename = "type")]
     #[schemars(extend("default" = "Disabled"))]
     pub type_: ReportBackStrategyType,
@@ -197,7 +196,7 @@ pub struct ReportBackStrategy {
     pub destination: Option<ReportBackDestination>,
 }
 
-/// Mirror, or not.
+/// Whether to mirror the status of placed objects to the hub.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ReportBackStrategyType {
     /// Nothing is mirrored.

@@ -15,11 +15,11 @@ use serde_json::Value;
     {"rule": "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)",
      "message": "resources: a request must not be more than its limit"}]))]
 pub struct Resources {
-    /// What it may use at most, by resource.
+    /// Maximum amount of each resource that a pod may use.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 16))]
     pub limits: Option<BTreeMap<String, Quantity>>,
-    /// What it needs, by resource.
+    /// Amount of each resource that a pod requires.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 16))]
     pub requests: Option<BTreeMap<String, Quantity>>,
@@ -36,7 +36,9 @@ impl<'de> Deserialize<'de> for Quantity {
         match Value::deserialize(deserializer)? {
             Value::String(text) => Ok(Self(text)),
             Value::Number(number) => Ok(Self(number.to_string())),
-            _ => Err(serde::de::Error::custom("a quantity is text or a number")),
+            _ => Err(serde::de::Error::custom(
+                "a quantity must be a string or a number",
+            )),
         }
     }
 }
@@ -63,7 +65,7 @@ impl JsonSchema for Quantity {
 /// Labels and annotations for the pods, beside the operator's.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct PodMetadata {
-    /// Labels. Those that the operator sets itself are refused.
+    /// Pod labels. Labels that the operator sets are not allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
         {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue())",
@@ -73,7 +75,7 @@ pub struct PodMetadata {
         {"rule": "!('app.kubernetes.io/name' in self || 'app.kubernetes.io/instance' in self || 'app.kubernetes.io/component' in self || 'app.kubernetes.io/managed-by' in self || 'pod-template-hash' in self) && !self.exists(k, k.startsWith('workloads.windlass.dev/'))",
          "message": "podMetadata.labels: app.kubernetes.io/name, instance, component and managed-by, pod-template-hash and workloads.windlass.dev/* are set by the operator"}]))]
     pub labels: Option<BTreeMap<String, String>>,
-    /// Annotations. Those that the operator sets itself are refused.
+    /// Pod annotations. Annotations that the operator sets are not allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
         {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k.lowerAscii()).hasValue())",
@@ -94,25 +96,25 @@ pub struct Scheduling {
         {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue() && size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())",
          "message": "nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, '-', '_' and '.'"}]))]
     pub node_selector: Option<BTreeMap<String, String>>,
-    /// Taints that do not keep the pods away.
+    /// Taints that the pods tolerate.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub tolerations: Option<Vec<Toleration>>,
-    /// Affinity to nodes and pods, as in a pod.
+    /// Node and pod affinity, as in a pod spec.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub affinity: Option<Affinity>,
 }
 
-/// A taint that does not keep a pod away.
+/// Allows a pod on nodes that have a matching taint.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "has(self.operator) && self.operator == 'Exists' ? !has(self.value) || self.value == '' : has(self.key) && self.key != ''",
-     "message": "toleration: with operator Exists there is no value, without it there is a key"},
+     "message": "toleration: value must be empty when operator is Exists; other operators require a key"},
     {"rule": "!has(self.tolerationSeconds) || has(self.effect) && self.effect == 'NoExecute'",
      "message": "toleration: tolerationSeconds needs the effect NoExecute"}]))]
 pub struct Toleration {
-    /// Key of the taint; absent with `Exists` means every taint.
+    /// Key of the taint. If unset, operator `Exists` matches every taint.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 317), extend("x-kubernetes-validations" = [
         {"rule": "self == '' || !format.qualifiedName().validate(self).hasValue()",
@@ -131,12 +133,12 @@ pub struct Toleration {
     /// Effect of the taint; absent means all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
-    /// How long a pod stays on a node that gets the taint, in seconds; absent means for ever.
+    /// Seconds that a pod stays on a node after the node gets the taint. If unset, the pod stays forever.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toleration_seconds: Option<i64>,
 }
 
-/// Comparison of a [`Toleration`].
+/// How a toleration matches a taint.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Operator {
     /// Key and value are equal.
