@@ -4,7 +4,7 @@ WORKDIR /src
 COPY . .
 RUN cargo build --release --locked --package windlass-windlass
 
-# Helm renders the charts of Addons. The version is that of hack/fleetctl/tools.go.
+# Helm renders the charts of Addons. The version matches hack/fleetctl/tools.go.
 FROM golang:1.26-bookworm AS helm
 ENV CGO_ENABLED=0
 WORKDIR /src

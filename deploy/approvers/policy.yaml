@@ -1,5 +1,5 @@
-# Stamps the user who approves, whatever the request says. Nobody is exempt, the hub included. Once the hub has
-# accepted the approval the stamp stays.
+# Records the user who approves, regardless of the name in the request. Nobody is exempt, not even the hub. The name
+# does not change after the hub accepts the approval.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:
@@ -14,8 +14,8 @@ spec:
         operations: [UPDATE]
         resources: [clusterapprovalrequests/status, approvalrequests/status]
   variables:
-    # Conditions count as the hub counts them: none that is about another generation; ApprovalAccepted alone is an
-    # approval too.
+    # Like the hub, this policy ignores conditions of another generation and treats ApprovalAccepted alone as an
+    # approval.
     - name: held
       expression: >-
         object.?status.?conditions.orValue([]).filter(c, c.status == 'True' &&

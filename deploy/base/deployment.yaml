@@ -5,7 +5,7 @@ metadata:
   namespace: fleet-system
   labels: {app.kubernetes.io/name: windlass-hub}
 spec:
-  # One leads, the other is ready to.
+  # One replica is the leader. The other is on standby.
   replicas: 2
   selector:
     matchLabels: {app.kubernetes.io/name: windlass-hub}
@@ -41,7 +41,7 @@ spec:
             - --log-format=json
           ports:
             - {name: http, containerPort: 8080}
-          # The first lists of a large hub take their time; only a hub that hangs is to be restarted.
+          # The initial lists are slow on a large hub. Restart the hub only if it hangs.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             initialDelaySeconds: 10
@@ -52,7 +52,7 @@ spec:
             periodSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 128Mi}
-            # Two Helms of 512 MiB may run beside the hub.
+            # Two Helm processes of 512 MiB each may run alongside the hub.
             limits: {memory: 2Gi}
           securityContext:
             allowPrivilegeEscalation: false
@@ -61,6 +61,6 @@ spec:
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
       volumes:
-        # Charts and values, while Helm renders them.
+        # Holds charts and values while Helm renders them.
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}

@@ -5,7 +5,7 @@ metadata:
   namespace: fleet-system
 spec:
   maxUnavailable: 1
-  # A hub that does not become ready must not hold up the drain of a node.
+  # A hub that does not become ready must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: windlass-hub}

@@ -9,7 +9,7 @@ resources:
   - service.yaml
   - disruption-budget.yaml
 images:
-  # Set both to what you have built and pushed.
+  # Set the name and tag of the image that you built and pushed.
   - name: windlass
     newName: windlass
     newTag: 0.1.0

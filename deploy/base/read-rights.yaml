@@ -1,5 +1,5 @@
-# Whatever may be placed has to be readable. Without --allowed-propagating-apis that is everything, Secrets
-# of all namespaces included; deploy/narrow narrows both together (docs/deploy.md).
+# The hub must be able to read every kind that it may place. Without --allowed-propagating-apis, that means everything,
+# including Secrets in all namespaces. deploy/narrow restricts both the kinds and the rights (docs/deploy.md).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,19 +1,19 @@
-# What the hub writes, and what it reads of its own. What it may read in order to place it is in
-# read-rights.yaml.
+# The hub's write access, and its read access to its own objects. read-rights.yaml grants read access to the resources
+# that it places.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: windlass-hub-write
 rules:
-  # Finalizers and labels of what people make, and the status.
+  # The hub sets finalizers, labels and the status on objects that users create.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacements, resourceplacements]
     verbs: [get, list, watch, update]
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacements/status, resourceplacements/status]
     verbs: [update]
-  # Snapshots and bindings block the deletion of the placement that owns them; with
-  # OwnerReferencesPermissionEnforcement, saying so needs this.
+  # Snapshots and bindings block the deletion of the placement that owns them. With
+  # OwnerReferencesPermissionEnforcement, setting blockOwnerDeletion requires this rule.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacements/finalizers, resourceplacements/finalizers]
     verbs: [update]
@@ -34,7 +34,7 @@ rules:
       - clusterresourcebindings/status
       - resourcebindings/status
     verbs: [update]
-  # Copies of a placement's status, for those who may read in one namespace only.
+  # Copies of a placement's status, for users who can read only one namespace.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacementstatuses]
     verbs: [get, list, watch, create, update]
@@ -48,7 +48,7 @@ rules:
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceoverridesnapshots, resourceoverridesnapshots]
     verbs: [get, list, watch, create, update, delete]
-  # Update runs: their finalizer and status; what they go by; what people are asked.
+  # Update runs (finalizer and status), their strategies and their approval requests.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterstagedupdateruns, stagedupdateruns]
     verbs: [get, list, watch, update]
@@ -65,15 +65,15 @@ rules:
       - clusterapprovalrequests/status
       - approvalrequests/status
     verbs: [update]
-  # People create evictions and budgets. The hub reports what came of an eviction, and annotates it with its UID.
+  # Users create evictions and budgets. The hub reports the result of an eviction and annotates it with its UID.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacementevictions, clusterresourceplacementdisruptionbudgets]
     verbs: [get, list, watch]
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacementevictions, clusterresourceplacementevictions/status]
     verbs: [update]
-  # People make repositories and Addons; the hub says what repositories offer, and makes of an Addon envelopes
-  # and a placement.
+  # Users create repositories and Addons. The hub lists the charts of each repository, and creates envelopes and a
+  # placement for an Addon.
   - apiGroups: [addons.windlass.dev]
     resources: [addonrepositories, addons]
     verbs: [get, list, watch]
@@ -95,25 +95,25 @@ rules:
   - apiGroups: [cluster.kubernetes-fleet.io]
     resources: [memberclusters/status]
     verbs: [update]
-  # An event about a cluster-scoped object lies in namespace default.
+  # Events about cluster-scoped objects go in the default namespace.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
-  # Which kinds there are, and whether one is namespaced.
+  # The hub discovers which kinds exist and whether they are namespaced.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [get, list, watch]
   - apiGroups: [apiregistration.k8s.io]
     resources: [apiservices]
     verbs: [get, list, watch]
-  # What a member's agent needs on the hub: its namespace, its rights there, what it is told.
+  # A member's agent needs a namespace on the hub, rights in that namespace, and its instructions.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch, create, update, delete]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [roles, rolebindings]
     verbs: [get, list, watch, create, update]
-  # One that gives an agent another role: it can't be changed, only made anew.
+  # The role of a RoleBinding is immutable, so the hub must recreate a binding that gives an agent another role.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [delete]
@@ -128,9 +128,10 @@ rules:
     resources: [works]
     verbs: [get, list, watch, create, update, delete]
 ---
-# What the hub gives to members' agents, each in the namespace of its member. Nobody gives what he has not
-# (RBAC's escalation check), so it is what an agent touches, and no more: with everything in the fleet's groups
-# the hub could delete MemberClusters and placements. crates/hub/src/members/pull/objects.rs has the Role.
+# The hub grants these rights to each member's agent in the member's namespace. The hub can grant only rights that it
+# holds (RBAC's escalation check), so this role covers only the resources that an agent uses. With full access to the
+# fleet's groups, the hub could delete MemberClusters and placements. crates/hub/src/members/pull/objects.rs defines the
+# Role.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -148,7 +149,7 @@ rules:
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [works/status, works/finalizers]
     verbs: [get, update, patch]
-  # Of the networking agents, whose kinds are another project's.
+  # For the networking agents. Another project defines their kinds.
   - apiGroups: [networking.fleet.azure.com]
     resources: ["*"]
     verbs: ["*"]
@@ -192,18 +193,18 @@ metadata:
   name: windlass-hub
   namespace: fleet-system
 rules:
-  # Credentials of member clusters: `join` makes them, the hub renews them and removes them.
+  # Credentials of member clusters. `join` creates them. The hub renews and deletes them.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, update, delete]
-  # Each member as a ClusterProfile, where that kind is installed (--enable-cluster-inventory-apis).
+  # The hub publishes each member as a ClusterProfile if that kind is installed (--enable-cluster-inventory-apis).
   - apiGroups: [multicluster.x-k8s.io]
     resources: [clusterprofiles]
     verbs: [get, list, watch, create, update, delete]
   - apiGroups: [multicluster.x-k8s.io]
     resources: [clusterprofiles/status]
     verbs: [update]
-  # Who leads. A create can't be narrowed to a name.
+  # Leader election. RBAC can't restrict create to a resource name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

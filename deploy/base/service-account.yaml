@@ -1,4 +1,4 @@
-# Not named windlass-hub: that is the account which `join` makes on a member, and a hub may be its own.
+# The name is not windlass-hub because `join` creates that account on members, and a hub can be its own member.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

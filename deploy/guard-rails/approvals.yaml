@@ -1,5 +1,5 @@
-# Nobody says of himself, or of somebody else, that he approved an update run: deploy/approvers records it,
-# where the API server can. Nobody is exempt: there is nothing that an administrator would have to write here.
+# Users can't forge who approved an update run. deploy/approvers records the approver if the API server supports it.
+# Nobody is exempt, because administrators never need to write this field.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -12,7 +12,7 @@ spec:
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [clusterapprovalrequests/status, approvalrequests/status]
-  # Conditions count as the hub counts them: none that is about another generation.
+  # Like the hub, this policy ignores conditions of another generation.
   variables:
     - name: held
       expression: >-
@@ -35,25 +35,25 @@ spec:
     - name: byBefore
       expression: oldObject.?status.?approvedBy.orValue('')
   validations:
-    # A new approval carries no name or that of whoever gives it, not one that an earlier approval has left.
+    # A new approval carries the approver's name or no name. It can't keep the name from an earlier approval.
     - expression: >-
         variables.isNew ? variables.by in ['', request.userInfo.username] :
         variables.by == variables.byBefore ||
         (variables.by == '' && !variables.approved && !variables.acceptedBefore)
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not set status.approvedBy: an approval bears no name but that of whoever gives it ' +
+        request.userInfo.username + ' may not set status.approvedBy: an approval can name only the approver ' +
         '(docs/deploy.md, who approved)'
-    # Else an approval would need nobody's name.
+    # Without this rule, a user could approve without leaving a name.
     - expression: variables.approved || variables.acceptedBefore || !variables.accepted
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not set ApprovalAccepted of a request that nobody has approved: ' +
+        request.userInfo.username + ' may not set ApprovalAccepted on a request that nobody has approved: ' +
         'set the condition Approved (docs/roll-out-in-stages.md)'
-    # Else it could be given anew, by somebody else.
+    # Without this rule, another user could approve the request again.
     - expression: variables.accepted || !variables.acceptedBefore
       reason: Forbidden
-      message: an approval that has been accepted can't be taken back (docs/deploy.md, who approved)
+      message: an approval that has been accepted can't be withdrawn (docs/deploy.md, who approved)
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

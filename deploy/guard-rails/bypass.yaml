@@ -1,6 +1,6 @@
-# Bind it, in the cluster or in one namespace, to whoever has to get past the guard rails: people who run
-# `windlass join`, a GitOps controller that keeps fleet-system, a member's agent in its own namespace.
-# Administrators (every verb on everything) have it anyway.
+# Bind this role, cluster-wide or in one namespace, to subjects that must bypass the guard rails: users who run
+# `windlass join`, a GitOps controller that manages fleet-system, or a member's agent in its own namespace.
+# Administrators (all verbs on all resources) already have this right.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Deleting the CRD of placements would delete every placement, and with them what runs on the members.
+# Deleting a placement CRD would delete all its placements, and their resources on the members.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

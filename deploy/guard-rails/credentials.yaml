@@ -1,5 +1,5 @@
-# Credentials of member clusters lie in fleet-system and nowhere else, whoever writes them. One that had the
-# label before stays as it is: it must be possible to change it and to let it go.
+# Credentials of member clusters belong only in fleet-system. This applies to all users. A Secret that already had the
+# label is exempt, so that you can still update and delete it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,5 +1,5 @@
-# Of objects that people do write, the fields that are the hub's or an administrator's. Under strategy
-# External somebody sets a binding's snapshot, overrides and state: those are left to RBAC.
+# Protects the fields that belong to the hub or an administrator in objects that users write. With strategy External, a
+# user or controller sets a binding's snapshot, overrides and state, so only RBAC protects those fields.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -32,13 +32,13 @@ spec:
     - name: labelsBefore
       expression: "request.operation == 'CREATE' ? {} : oldObject.metadata.?labels.orValue({})"
   validations:
-    # Without them the hub could not clean up.
+    # The hub needs these finalizers to clean up.
     - expression: >-
         request.operation == 'CREATE' || oldObject.metadata.?finalizers.orValue([]).all(f,
         !f.startsWith('kubernetes-fleet.io/') || f in object.metadata.?finalizers.orValue([]))
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not take off the finalizers kubernetes-fleet.io/* of ' +
+        request.userInfo.username + ' may not remove the finalizers kubernetes-fleet.io/* of ' +
         request.resource.resource + ': only the hub does (docs/deploy.md, guard rails)'
     - expression: >-
         !variables.isBinding || (
@@ -50,7 +50,7 @@ spec:
         variables.labels[?'kubernetes-fleet.io/parent-CRP'] == variables.labelsBefore[?'kubernetes-fleet.io/parent-CRP'])
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may change no more of a binding than its resource snapshot, overrides and state: ' +
+        request.userInfo.username + ' may change only the resource snapshot, overrides and state of a binding: ' +
         'the rest belongs to the hub (docs/deploy.md, guard rails)'
     - expression: >-
         !variables.isCluster || ['delivery', 'purge', 'force-leave', 'migrate-to'].map(name, 'windlass.dev/' + name).all(key,
@@ -64,7 +64,7 @@ spec:
         !variables.isCluster || request.operation == 'CREATE' || object.spec.identity == oldObject.spec.identity
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not change who a MemberCluster is (spec.identity): join does ' +
+        request.userInfo.username + ' may not change the identity of a MemberCluster (spec.identity): join sets it ' +
         '(docs/deploy.md, guard rails)'
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,5 +1,5 @@
-# What the hub alone writes: snapshots and statuses, and which bindings and approval requests there are. Who
-# may approve is RBAC's: the right to update the status of approval requests (approvals.yaml).
+# Only the hub writes snapshots and statuses, and creates or deletes bindings and approval requests. RBAC decides who
+# may approve: an approver needs the right to update the status of approval requests (approvals.yaml).
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,5 +1,5 @@
-# What RBAC can't say of the hub's own rights: a name's beginning. It deletes the namespaces of members, and no
-# others; it gives members' agents their rights there, and nobody any elsewhere.
+# Restricts the hub's own rights by name prefix, which RBAC can't do. The hub may delete only member namespaces. It may
+# grant rights to members' agents in those namespaces, and may grant no rights elsewhere.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -31,7 +31,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'the hub may not ' + request.operation + ' ' + request.resource.resource + ' of ' + variables.place +
-        ': only those of members, fleet-member-* (docs/deploy.md, guard rails)'
+        ': it manages only member namespaces, fleet-member-* (docs/deploy.md, guard rails)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -12,9 +12,9 @@ resources:
   - workloads.yaml
   - hub.yaml
 patches:
-  # Who the policies against tampering don't apply to, in one place and after each policy's own, cheaper
-  # conditions. The hub and the control plane come first, by name: no trouble with an expression that
-  # follows can keep the hub from starting again, or an object from going away.
+  # Defines in one place who is exempt from the policies against tampering. These conditions follow each policy's own,
+  # cheaper ones. The hub and the control plane come first and match by name, so an error in a later expression can't
+  # block a restart of the hub or the deletion of an object.
   - target:
       kind: ValidatingAdmissionPolicy
       labelSelector: windlass.dev/guard-rail=tampering

@@ -1,6 +1,6 @@
-# Everything in fleet-system and in the members' namespaces. Events may be written by all; evictions drain nodes and
-# respect the disruption budget; CNI plugins write down a Pod's address in its status before it can start, each with an
-# account of its own.
+# Protects everything in fleet-system and in the member namespaces, with these exceptions. Anyone may write events.
+# Evictions drain nodes and respect the disruption budget. CNI plugins use their own accounts to write a Pod's address
+# to its status before the Pod can start.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,4 +1,4 @@
-# The namespaces of the fleet, and the label that lets workloads run in one.
+# Protects the fleet's namespaces, and the label that lets workloads run in a namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -26,7 +26,7 @@ spec:
       messageExpression: >-
         request.userInfo.username + ' may not ' + request.operation +
         ' namespaces fleet-*: they belong to the fleet (docs/deploy.md, guard rails)'
-    # One that had it before the guard rails stood can still be changed and emptied.
+    # You can still update and empty a namespace that had the label before you installed the guard rails.
     - expression: >-
         variables.isOfTheFleet || (request.operation == 'UPDATE' &&
         object.metadata.?labels[?'windlass.dev/allow-workloads'] == oldObject.metadata.?labels[?'windlass.dev/allow-workloads'])

@@ -1,6 +1,6 @@
-# Workloads on the hub are there to be placed, not to run: nothing makes Pods of them. Nobody is exempt, for
-# it is controllers that make Pods; a namespace is, by its name or by the label. A policy that can't be
-# evaluated lets Pods through: that some run which should not is better than that none starts.
+# The hub stores workloads to place them, not to run them, so this policy blocks their Pods. No user is exempt, because
+# controllers create the Pods. A namespace can be exempt by name or by label. If the policy can't be evaluated, it
+# admits Pods: running a few unwanted Pods is better than starting none.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

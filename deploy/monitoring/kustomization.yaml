@@ -1,4 +1,4 @@
-# For clusters with the Prometheus operator, whose kinds have to be installed.
+# For clusters with the Prometheus operator. Install its CRDs first.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

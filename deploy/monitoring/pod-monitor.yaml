@@ -1,4 +1,4 @@
-# Of Pods, not of the Service: each replica has figures of its own.
+# Scrapes the Pods instead of the Service, because each replica has its own metrics.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

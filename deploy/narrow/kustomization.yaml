@@ -1,6 +1,6 @@
-# An example to copy: what may be placed, and the rights to read just that. Keep the two lists alike. A kind
-# that is allowed but can't be read fails the placements that select its namespace; one that can be read but
-# is not allowed is only a right too many.
+# An example to copy. It lists the kinds that the hub may place, and grants read access to only those kinds. Keep the
+# two lists in sync. If a kind is allowed but not readable, placements that select its namespace fail. If a kind is
+# readable but not allowed, the hub just has a right that it does not need.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

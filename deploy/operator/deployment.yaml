@@ -5,7 +5,7 @@ metadata:
   namespace: runtime-operator
   labels: {app.kubernetes.io/name: windlass-operator}
 spec:
-  # One leads, the other is ready to.
+  # One replica is the leader. The other is on standby.
   replicas: 2
   selector:
     matchLabels: {app.kubernetes.io/name: windlass-operator}

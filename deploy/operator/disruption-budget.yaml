@@ -5,7 +5,7 @@ metadata:
   namespace: runtime-operator
 spec:
   maxUnavailable: 1
-  # An operator that does not become ready must not hold up the drain of a node.
+  # An operator that does not become ready must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: windlass-operator}

@@ -1,4 +1,4 @@
-# The operator of Runtimes and its CRD; docs/runtimes.md.
+# The Runtime operator and its CRD. See docs/runtimes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -9,7 +9,7 @@ resources:
   - deployment.yaml
   - disruption-budget.yaml
 images:
-  # Set both to what you have built and pushed.
+  # Set the name and tag of the image that you built and pushed.
   - name: windlass
     newName: windlass
     newTag: 0.1.0

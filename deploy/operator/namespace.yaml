@@ -1,4 +1,4 @@
-# Not called windlass-*: those names are the hub's, and nothing in them is placed on members.
+# The name avoids windlass-*. The hub reserves those namespaces and places nothing from them on members.
 apiVersion: v1
 kind: Namespace
 metadata:

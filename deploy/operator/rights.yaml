@@ -1,5 +1,5 @@
-# What the operator reads and writes. It deletes nothing: what is made of a Runtime is owned by it, and the cluster
-# collects it.
+# The operator's rights. It deletes nothing: a Runtime owns the objects created for it, and the garbage collector
+# deletes them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -11,7 +11,8 @@ rules:
   - apiGroups: [workloads.windlass.dev]
     resources: [runtimes/status]
     verbs: [update]
-  # What is made of a Runtime blocks its deletion; with OwnerReferencesPermissionEnforcement, saying so needs this.
+  # A Runtime's objects block its deletion. With OwnerReferencesPermissionEnforcement, setting blockOwnerDeletion
+  # requires this rule.
   - apiGroups: [workloads.windlass.dev]
     resources: [runtimes/finalizers]
     verbs: [update]
@@ -24,8 +25,8 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, patch]
-  # Whether a Secret is there. The operator asks for metadata alone, but Kubernetes has no right to metadata alone:
-  # who has these verbs may read what Secrets hold (docs/runtimes.md).
+  # The operator checks whether a Secret exists. It requests only metadata, but RBAC can't restrict access to metadata.
+  # These verbs also allow reading the data of Secrets (docs/runtimes.md).
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch]
@@ -52,7 +53,7 @@ metadata:
   name: windlass-operator
   namespace: runtime-operator
 rules:
-  # Who leads. A create can't be narrowed to a name.
+  # Leader election. RBAC can't restrict create to a resource name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

@@ -1,5 +1,5 @@
-# What copying statuses onto the hub's objects needs (docs/report-back.md): to write the status of whatever
-# is placed. Narrow it to the kinds that you mean.
+# To copy statuses to its objects, the hub must be able to write the status of every placed kind (docs/report-back.md).
+# Restrict this role to the kinds that you need.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

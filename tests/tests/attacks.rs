@@ -356,7 +356,7 @@ fn what_is_refused(fleet: &Fleet) {
             "tenant",
             &at("patch crb BINDING --type=merge -p {\"spec\":{\"targetCluster\":\"evil\"}}"),
             "",
-            "no more of a binding",
+            "only the resource snapshot, overrides and state of a binding",
         ),
         (
             "tenant",
@@ -364,13 +364,13 @@ fn what_is_refused(fleet: &Fleet) {
                 "patch crb BINDING --type=merge -p {\"spec\":{\"applyStrategy\":{\"whenToTakeOver\":\"Never\"}}}",
             ),
             "",
-            "no more of a binding",
+            "only the resource snapshot, overrides and state of a binding",
         ),
         (
             "tenant",
             &at("label crb BINDING kubernetes-fleet.io/parent-CRP=evil --overwrite"),
             "",
-            "no more of a binding",
+            "only the resource snapshot, overrides and state of a binding",
         ),
         (
             "tenant",

@@ -325,7 +325,7 @@ fn steps(fleet: &Fleet, request: &str, rows: Vec<(&str, String, Result<&str, &st
 }
 
 const REFUSED: Result<&str, &str> = Err("may not set status.approvedBy");
-const KEPT: Result<&str, &str> = Err("can't be taken back");
+const KEPT: Result<&str, &str> = Err("can't be withdrawn");
 
 /// Where nothing records the name: it is nobody else's than the approver's, and not that of an earlier one.
 fn unrecorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
