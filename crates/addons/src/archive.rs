@@ -86,11 +86,11 @@ pub async fn fetch(
     };
     let digest = Digest::of_bytes(&bytes);
     if source.protocol == Protocol::Helm
-        && let Some(told) = version.digest.as_deref()
-        && !digest.is(told.to_ascii_lowercase().trim_start_matches("sha256:"))
+        && let Some(listed) = version.digest.as_deref()
+        && !digest.is(listed.to_ascii_lowercase().trim_start_matches("sha256:"))
     {
         return Err(Failure::Mismatch(format!(
-            "{shown}: the archive has the digest {digest}, but the index lists {told}; one of them may be newer than \
+            "{shown}: the archive has the digest {digest}, but the index lists {listed}; one of them may be newer than \
              the other"
         )));
     }

@@ -28,7 +28,7 @@ use windlass_cluster::clock;
 use windlass_status::Digest;
 
 use self::body::{Body, Chunk, Decoded};
-use self::index::{Index, Kept, Trouble};
+use self::index::{Index, IndexError, Kept};
 use crate::catalogue::{Catalogue, InUse};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
@@ -278,9 +278,9 @@ impl Job {
             return Err(too_large(shown, &self.limits));
         }
         let finished = fed.and_then(|()| index.finish());
-        let catalogue = finished.map_err(|trouble| match trouble {
-            Trouble::NoIndex(message) => no_index(message),
-            Trouble::TooManyCharts => {
+        let catalogue = finished.map_err(|index_error| match index_error {
+            IndexError::NoIndex(message) => no_index(message),
+            IndexError::TooManyCharts => {
                 let most = self.limits.charts;
                 let message = format!(
                     "{shown} lists more than {most} charts; list the ones you need in spec.charts"

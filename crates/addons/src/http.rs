@@ -171,7 +171,7 @@ impl Http {
                 || failure.retry_after().is_some()
                 || again >= self.deadline
             {
-                return Err(self.told(failure, earlier));
+                return Err(self.final_failure(failure, earlier));
             }
             earlier = Some(failure);
             clock::sleep_until(again).await;
@@ -179,10 +179,10 @@ impl Http {
         }
         attempt()
             .await
-            .map_err(|failure| self.told(failure, earlier))
+            .map_err(|failure| self.final_failure(failure, earlier))
     }
 
-    fn told(&self, failure: Failure, earlier: Option<Failure>) -> Failure {
+    fn final_failure(&self, failure: Failure, earlier: Option<Failure>) -> Failure {
         match earlier {
             Some(earlier) if clock::monotonic() >= self.deadline => {
                 Failure::transient(format!("{earlier}; the retry failed, too: {failure}"))

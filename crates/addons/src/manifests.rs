@@ -173,7 +173,7 @@ impl Content {
             identify(&object).map_err(|why| rejected(format!("{source}: {why}")))?;
             let id = ObjectId::of(&object);
             let scope = known(&id).unwrap_or_else(|| {
-                assumed.insert(kind_words(&id));
+                assumed.insert(describe_kind(&id));
                 KindScope::Namespaced
             });
             if (id.group, id.kind, id.name) == ("", "Namespace", namespace) {
@@ -281,7 +281,7 @@ fn settle(object: &mut Value, scope: KindScope, release: &str) {
     }
 }
 
-fn kind_words(id: &ObjectId<'_>) -> String {
+fn describe_kind(id: &ObjectId<'_>) -> String {
     format!("{}.{}", id.kind, id.group)
 }
 

@@ -201,9 +201,9 @@ impl Pass<'_> {
         !self.stopped.load(Ordering::Relaxed) && clock::monotonic() < self.until
     }
 
-    /// Whether one more version may be looked at. Those that are only watched don't count, lest the many of
-    /// one chart keep the new ones of another from ever being looked at.
-    fn may_look(&self) -> bool {
+    /// Whether one more version may be inspected. Versions that are only watched don't count. Otherwise a chart
+    /// with many of them could starve the new versions of another chart.
+    fn may_inspect(&self) -> bool {
         self.may_watch() && self.asked.fetch_add(1, Ordering::Relaxed) < self.limits.manifests
     }
 

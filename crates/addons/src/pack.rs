@@ -144,7 +144,7 @@ pub fn pack(
         let item = Item::of(&object, &id, is_reserved)?;
         let is_crd = id.kind == "CustomResourceDefinition";
         let namespace = id.namespace.filter(|_| !is_reserved).map(str::to_owned);
-        let words = id.to_string();
+        let description = id.to_string();
         let item = Item { object, ..item };
         let items = by_namespace.entry(namespace).or_default();
         let Some(first) = items.get(&item.key) else {
@@ -155,7 +155,7 @@ pub fn pack(
         if !is_crd && first.object != item.object {
             return Err(RenderError::new(
                 RenderFault::ObjectRejected,
-                format!("the chart renders {words} twice, with different content"),
+                format!("the chart renders {description} twice, with different content"),
             ));
         }
     }

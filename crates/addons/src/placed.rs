@@ -36,8 +36,8 @@ pub const RENDERED: &str = "Rendered";
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
 /// The longest one: nobody tells when what an attempt failed for is mended.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
-/// The longest that a server may ask for.
-const PATIENCE: SignedDuration = SignedDuration::from_mins(10);
+/// The longest retry delay that a server may ask for.
+const MAX_RETRY_AFTER: SignedDuration = SignedDuration::from_mins(10);
 
 /// What a pass came to.
 #[derive(Clone, Debug, PartialEq)]
@@ -130,7 +130,7 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
     status.conditions = Some(conditions(inputs));
     let previous = inputs.known.conditions.as_deref().unwrap_or_default();
     let (generation, now) = (inputs.generation, inputs.now);
-    let ends = clock::tell(&mut status, previous, generation, inputs.terms, now);
+    let ends = clock::apply_timeout(&mut status, previous, generation, inputs.terms, now);
     let ends = ends.map(|ends| ends.duration_since(now));
     (status, requeue.into_iter().chain(ends).min())
 }
@@ -145,7 +145,7 @@ fn delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration 
     let doublings = failures.clamp(1, 10) - 1;
     let grown = (FIRST * (1 << doublings)).min(LONGEST);
     let asked = asked.map_or(SignedDuration::ZERO, |asked| {
-        SignedDuration::try_from(asked).map_or(PATIENCE, |asked| asked.min(PATIENCE))
+        SignedDuration::try_from(asked).map_or(MAX_RETRY_AFTER, |asked| asked.min(MAX_RETRY_AFTER))
     });
     let own = schedule::stretch(grown, jitter);
     let distance = own.max(schedule::stretch(asked, jitter.abs()));
@@ -164,7 +164,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
         }
         .build(previous, inputs.now)
     };
-    let (rendered, ready) = told(inputs);
+    let (rendered, ready) = assess(inputs);
     let mut all = vec![
         build(READY, ready.is, &ready.why),
         build(RENDERED, rendered.is, &rendered.why),
@@ -190,24 +190,24 @@ enum Beside {
     Retrying,
 }
 
-/// What a condition says, and what stands beside it.
-struct Told {
+/// The content of a condition, and the condition that accompanies it.
+struct Assessment {
     is: Status,
     why: Why,
     beside: Beside,
 }
 
 /// Rendered and Ready.
-fn told(inputs: &Inputs<'_>) -> (Told, Told) {
-    let told = |is, why: &Why, beside| Told {
+fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
+    let assess = |is, why: &Why, beside| Assessment {
         is,
         why: why.clone(),
         beside,
     };
     let both = |rendered, why: &Why, beside| {
         (
-            told(rendered, why, beside),
-            told(Status::False, why, beside),
+            assess(rendered, why, beside),
+            assess(Status::False, why, beside),
         )
     };
     let placed = match inputs.outcome {
@@ -217,11 +217,11 @@ fn told(inputs: &Inputs<'_>) -> (Told, Told) {
         Outcome::Rendered(placed) => placed,
     };
     let rendered = Why::new(RENDERED, rendered_message(inputs.known));
-    let rendered = told(Status::True, &rendered, Beside::Nothing);
+    let rendered = assess(Status::True, &rendered, Beside::Nothing);
     let no =
-        |reason, message: &str, beside| told(Status::False, &Why::new(reason, message), beside);
+        |reason, message: &str, beside| assess(Status::False, &Why::new(reason, message), beside);
     let ready = match placed {
-        Placed::Available(message) => told(
+        Placed::Available(message) => assess(
             Status::True,
             &Why::new("Available", message),
             Beside::Nothing,
@@ -229,8 +229,8 @@ fn told(inputs: &Inputs<'_>) -> (Told, Told) {
         Placed::Progressing(message) => no("PlacementProgressing", message, Beside::Waiting),
         Placed::Failing(message) => no("PlacementFailing", message, Beside::Retrying),
         Placed::Failed(message) => no("PlacementFailed", message, Beside::Stalled),
-        Placed::Waits(why) => told(Status::False, why, Beside::Waiting),
-        Placed::Refused(why) => told(Status::False, why, Beside::Stalled),
+        Placed::Waits(why) => assess(Status::False, why, Beside::Waiting),
+        Placed::Refused(why) => assess(Status::False, why, Beside::Stalled),
     };
     (rendered, ready)
 }

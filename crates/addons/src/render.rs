@@ -9,9 +9,9 @@
 //! time, memory and output, and at most two of it run at once.
 
 mod child;
+mod errors;
 mod kinds;
 mod scratch;
-mod words;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -164,7 +164,7 @@ pub struct Renderer {
     helm: Option<PathBuf>,
     scratch: PathBuf,
     limits: Limits,
-    turns: Semaphore,
+    permits: Semaphore,
     known: Mutex<Option<Known>>,
 }
 
@@ -219,7 +219,7 @@ impl Renderer {
             helm,
             scratch,
             limits,
-            turns: Semaphore::new(AT_ONCE),
+            permits: Semaphore::new(AT_ONCE),
             known: Mutex::default(),
         }
     }
@@ -250,15 +250,15 @@ impl Renderer {
         request.check()?;
         let helm = self.helm().await?;
         // Before anything is written: the folder may be small. The semaphore is never closed.
-        let turn = self.turns.acquire().await;
+        let permit = self.permits.acquire().await;
         let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
         let arguments = arguments(request, archive, &scratch).map_err(|error| no_folder(&error))?;
         let ended = self.run(&helm.path, &arguments, &scratch).await?;
         if !ended.status.success() {
-            return Err(words::failure(&ended, scratch.path(), self.limits.memory));
+            return Err(errors::failure(&ended, scratch.path(), self.limits.memory));
         }
         drop(scratch);
-        drop(turn);
+        drop(permit);
         let stdout = ended.stdout;
         // It takes a while of computing, for large charts.
         let read = clock::spawn_blocking("read a render", move || manifests::documents(&stdout));
@@ -285,7 +285,7 @@ impl Renderer {
                 Err(error) => Answer::Useless(error, clock::monotonic()),
             },
         };
-        let told = match &answer {
+        let detected = match &answer {
             Answer::Version(version) => Ok(version.clone()),
             Answer::Useless(error, _) => Err(error.clone()),
         };
@@ -294,11 +294,11 @@ impl Renderer {
             file,
             answer,
         });
-        told.map(|version| Helm { path, version })
+        detected.map(|version| Helm { path, version })
     }
 
     async fn ask(&self, helm: &Path) -> Result<String, RenderError> {
-        let _turn = self.turns.acquire().await;
+        let _permit = self.permits.acquire().await;
         let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
         let arguments = ["version", "--template", "{{.Version}}"].map(OsString::from);
         let unusable = |how: String| {
@@ -325,16 +325,16 @@ impl Renderer {
             }
             Stopped::Output => unusable("prints too much".to_owned()),
         })?;
-        let said = String::from_utf8_lossy(&ended.stdout).trim().to_owned();
-        let version = semver::Version::parse(said.trim_start_matches('v')).ok();
+        let reported = String::from_utf8_lossy(&ended.stdout).trim().to_owned();
+        let version = semver::Version::parse(reported.trim_start_matches('v')).ok();
         let known = version.is_some_and(|version| {
             let is_known = version.major == 3 && version.minor >= 16 || version.major == 4;
-            is_known && said.starts_with('v')
+            is_known && reported.starts_with('v')
         });
-        if !ended.status.success() || !known || said.len() > 64 {
+        if !ended.status.success() || !known || reported.len() > 64 {
             return Err(unusable(format!("ended with {}", ended.status)));
         }
-        Ok(said)
+        Ok(reported)
     }
 
     async fn run(

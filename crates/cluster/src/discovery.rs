@@ -57,8 +57,8 @@ pub struct AllKinds {
 pub struct Discovery {
     client: Client,
     kinds: Arc<RwLock<Kinds>>,
-    /// See [`Self::news`].
-    news: Arc<AtomicU64>,
+    /// See [`Self::generation`].
+    generation: Arc<AtomicU64>,
     /// Locked during a fetch. Others wait for it and use its result.
     fetch: Arc<Mutex<Asked>>,
 }
@@ -105,7 +105,7 @@ impl Discovery {
         Self {
             client,
             kinds: Arc::default(),
-            news: Arc::default(),
+            generation: Arc::default(),
             fetch: Arc::default(),
         }
     }
@@ -176,17 +176,24 @@ impl Discovery {
 
     /// A number that changes whenever an answer may differ from an earlier one, because a kind was deleted or added.
     #[must_use]
+    pub fn generation(&self) -> u64 {
+        self.generation.load(Ordering::Acquire)
+    }
+
+    /// The former name of [`Self::generation`].
+    #[deprecated(note = "use `generation`")]
+    #[must_use]
     pub fn news(&self) -> u64 {
-        self.news.load(Ordering::Acquire)
+        self.generation()
     }
 
     /// Forgets everything. The next lookup asks the server.
     pub fn invalidate(&self) {
         // This comes first: the answer to an earlier request no longer counts as complete.
-        self.news.fetch_add(1, Ordering::AcqRel);
+        self.generation.fetch_add(1, Ordering::AcqRel);
         self.write(|kinds| *kinds = Kinds::default());
         // This comes last: a reader of this number also sees the change.
-        self.news.fetch_add(1, Ordering::AcqRel);
+        self.generation.fetch_add(1, Ordering::AcqRel);
     }
 
     /// Asks the server again. If the answer differs from the known one, forgets everything like [`Self::invalidate`].
@@ -227,7 +234,7 @@ impl Discovery {
         {
             return Err(error.clone());
         }
-        let news = self.news();
+        let generation = self.generation();
         let fetched = self.ask_all().await;
         asked.all = Some((
             clock::monotonic(),
@@ -235,7 +242,7 @@ impl Discovery {
         ));
         let mut fetched = fetched?;
         self.write(|kinds| {
-            fetched.complete = news == self.news();
+            fetched.complete = generation == self.generation();
             *kinds = fetched.clone();
         });
         Ok(fetched)
@@ -304,7 +311,7 @@ impl Discovery {
                     // This answer does not show which of its versions is preferred.
                     kinds.complete = false;
                     insert(&mut kinds.known, kind.clone());
-                    self.news.fetch_add(1, Ordering::AcqRel);
+                    self.generation.fetch_add(1, Ordering::AcqRel);
                 }
             });
         }

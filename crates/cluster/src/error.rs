@@ -39,7 +39,7 @@ pub enum ApiError {
 fn is_too_large(message: &str) -> bool {
     ["request is too large", "send message larger than max"]
         .iter()
-        .any(|words| message.contains(words))
+        .any(|fragment| message.contains(fragment))
 }
 
 impl ApiError {
@@ -194,10 +194,10 @@ pub(crate) fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(cause) = source {
-        let words = cause.to_string();
-        if !text.contains(&words) {
+        let fragment = cause.to_string();
+        if !text.contains(&fragment) {
             text.push_str(": ");
-            text.push_str(&words);
+            text.push_str(&fragment);
         }
         source = cause.source();
     }

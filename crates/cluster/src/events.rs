@@ -164,7 +164,7 @@ impl Events {
         let counts = Arc::new(Counts::new()?);
         registry.register(Box::new(counts.sent.clone()))?;
         registry.register(Box::new(counts.dropped.clone()))?;
-        let (queue, news) = mpsc::channel(CAPACITY);
+        let (queue, receiver) = mpsc::channel(CAPACITY);
         let sender = Sender {
             writer: writer.with_timeout(REQUEST_LIMIT),
             controller,
@@ -176,7 +176,7 @@ impl Events {
             queue: Some(queue),
             counts,
         };
-        Ok((events, clock::spawn("events", sender.run(news))))
+        Ok((events, clock::spawn("events", sender.run(receiver))))
     }
 
     /// Drops all events, for tests and tools.
@@ -216,8 +216,8 @@ struct Sender {
 }
 
 impl Sender {
-    async fn run(mut self, mut news: mpsc::Receiver<NewEvent>) {
-        while let Some(event) = news.recv().await {
+    async fn run(mut self, mut receiver: mpsc::Receiver<NewEvent>) {
+        while let Some(event) = receiver.recv().await {
             let key = limits::Key::of(&event);
             let result = match self.limits.admit(&key, clock::monotonic()) {
                 Admission::First => self.first(&key, &event).await,

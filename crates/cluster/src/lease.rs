@@ -149,13 +149,13 @@ struct Elector {
 
 impl Elector {
     async fn contend(mut self) {
-        let news = Arc::new(Notify::new());
-        let hints = self.hints(&news);
+        let changed = Arc::new(Notify::new());
+        let hints = self.hints(&changed);
         while !*self.stopped.borrow() {
-            self.tell();
+            self.publish_role();
             match step(&self.state, clock::monotonic(), clock::precise_now()) {
-                Step::Wait(until) => self.wait(until, &news).await,
-                Step::Look => self.look().await,
+                Step::Wait(until) => self.wait(until, &changed).await,
+                Step::Look => self.read_lease().await,
                 Step::Write(lease) => self.write(&lease).await,
                 Step::StepDown(loss) => {
                     self.gate.close();
@@ -175,14 +175,14 @@ impl Elector {
 
     /// A watch that reports when to read the lease before the retry period has passed, so that a released lease is
     /// taken at once. Only the speed depends on it.
-    fn hints(&self, news: &Arc<Notify>) -> Cache<Lease> {
-        let (news, own) = (Arc::clone(news), self.contender.identity.clone());
+    fn hints(&self, changed: &Arc<Notify>) -> Cache<Lease> {
+        let (changed, own) = (Arc::clone(changed), self.contender.identity.clone());
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<Lease>| {
                 let spec = change.new.as_ref().and_then(|lease| lease.spec.as_ref());
                 let holder = spec.and_then(|spec| spec.holder_identity.as_ref());
                 if holder != Some(&own) {
-                    news.notify_one();
+                    changed.notify_one();
                 }
             }),
             ..Default::default()
@@ -193,12 +193,12 @@ impl Elector {
         Cache::start("lease", api, config, options)
     }
 
-    async fn wait(&mut self, until: Instant, news: &Notify) {
+    async fn wait(&mut self, until: Instant, changed: &Notify) {
         let follows = self.acts_until().is_none();
         tokio::select! {
             biased;
             () = clock::sleep_until(until) => {}
-            () = news.notified(), if follows => self.state.news(),
+            () = changed.notified(), if follows => self.state.invalidate(),
             // An error means that the election was dropped, not ended.
             Ok(_) = self.stopped.wait_for(|stop| *stop) => {}
         }
@@ -219,7 +219,7 @@ impl Elector {
         }
     }
 
-    async fn look(&mut self) {
+    async fn read_lease(&mut self) {
         let began = clock::monotonic();
         let (namespace, name) = (&self.contender.namespace, &self.contender.name);
         let answer = limited(
@@ -229,7 +229,7 @@ impl Elector {
         .await;
         match answer {
             Ok(lease) => {
-                self.state.looked(lease, clock::monotonic());
+                self.state.observe(lease, clock::monotonic());
             }
             Err(error) => self.failed("read", &error, began),
         }
@@ -279,7 +279,7 @@ impl Elector {
     }
 
     /// Publishes the role of this process if it has changed.
-    fn tell(&self) {
+    fn publish_role(&self) {
         let now = match self.acts_until() {
             Some(until) => Leadership::Leading { until },
             None => Leadership::Following {
@@ -320,7 +320,7 @@ impl Elector {
                     tracing::info!("the lease has been released");
                     return;
                 }
-                Err(ApiError::Conflict(_)) => self.look().await,
+                Err(ApiError::Conflict(_)) => self.read_lease().await,
                 Err(error) => {
                     tracing::warn!(%error, "the lease was not released; it will expire");
                     return;

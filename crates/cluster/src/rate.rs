@@ -75,7 +75,7 @@ impl<S> Layer<S> for RateLayer {
         Limited {
             inner,
             bucket,
-            turn: Turn::Idle,
+            permit: PermitState::Idle,
         }
     }
 }
@@ -84,11 +84,11 @@ impl<S> Layer<S> for RateLayer {
 pub(crate) struct Limited<S> {
     inner: S,
     bucket: Option<Bucket>,
-    turn: Turn,
+    permit: PermitState,
 }
 
 /// The state of the current request.
-enum Turn {
+enum PermitState {
     /// There is none.
     Idle,
     /// It waits.
@@ -107,23 +107,23 @@ where
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         if let Some(bucket) = &mut self.bucket {
-            if matches!(self.turn, Turn::Idle) {
+            if matches!(self.permit, PermitState::Idle) {
                 let wait = bucket.take(clock::monotonic());
-                self.turn = match wait.is_zero() {
-                    true => Turn::May,
-                    false => Turn::Waits(Box::pin(clock::sleep(wait))),
+                self.permit = match wait.is_zero() {
+                    true => PermitState::May,
+                    false => PermitState::Waits(Box::pin(clock::sleep(wait))),
                 };
             }
-            if let Turn::Waits(wait) = &mut self.turn {
+            if let PermitState::Waits(wait) = &mut self.permit {
                 std::task::ready!(wait.as_mut().poll(context));
-                self.turn = Turn::May;
+                self.permit = PermitState::May;
             }
         }
         self.inner.poll_ready(context)
     }
 
     fn call(&mut self, request: Request<A>) -> S::Future {
-        self.turn = Turn::Idle;
+        self.permit = PermitState::Idle;
         self.inner.call(request)
     }
 }

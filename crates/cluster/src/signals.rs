@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// # Errors
 /// The signals can't be handled.
-pub fn told_to_end() -> std::io::Result<impl Future<Output = ()> + Send> {
+pub fn shutdown_signal() -> std::io::Result<impl Future<Output = ()> + Send> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     Ok(async move {
@@ -18,4 +18,13 @@ pub fn told_to_end() -> std::io::Result<impl Future<Output = ()> + Send> {
             _ = interrupt.recv() => {}
         }
     })
+}
+
+/// The former name of [`shutdown_signal`].
+///
+/// # Errors
+/// The signals can't be handled.
+#[deprecated(note = "use `shutdown_signal`")]
+pub fn told_to_end() -> std::io::Result<impl Future<Output = ()> + Send> {
+    shutdown_signal()
 }

@@ -35,12 +35,12 @@ impl Next {
     }
 }
 
-/// Processes a queue until it is closed. `span_of` creates the span for the log lines about a key. `looked` gets the
+/// Processes a queue until it is closed. `span_of` creates the span for the log lines about a key. `on_reconciled` gets the
 /// duration of each reconcile, and whether it failed.
 pub async fn work<K, F>(
     queue: Queue<K>,
     span_of: impl Fn(&K) -> Span,
-    looked: impl Fn(Duration, bool),
+    on_reconciled: impl Fn(Duration, bool),
     process: impl Fn(K) -> F,
 ) where
     K: Clone + Eq + Hash,
@@ -50,14 +50,14 @@ pub async fn work<K, F>(
         let span = span_of(&key);
         let begun = clock::monotonic();
         // On the heap while it runs, because many workers are idle, and the future of a reconcile is large.
-        let look = Box::pin(async { process(key.clone()).await });
-        let look = AssertUnwindSafe(look.instrument(span.clone())).catch_unwind();
+        let reconcile = Box::pin(async { process(key.clone()).await });
+        let reconcile = AssertUnwindSafe(reconcile.instrument(span.clone())).catch_unwind();
         // A bug that affects one key must not stop all others.
-        let result = look.await.unwrap_or_else(|_| {
+        let result = reconcile.await.unwrap_or_else(|_| {
             tracing::error!(parent: &span, "a reconcile has panicked; will retry");
             Err(ApiError::transient("a reconcile has panicked"))
         });
-        looked(clock::monotonic() - begun, result.is_err());
+        on_reconciled(clock::monotonic() - begun, result.is_err());
         match result {
             Ok(Next::Event) => queue.forget(&key),
             Ok(Next::After(delay)) => {
@@ -89,7 +89,7 @@ mod tests {
         queue.add("bad");
         queue.add("good");
         let (ended, looks) = (queue.clone(), Mutex::new(Vec::new()));
-        let look = |key: &'static str| {
+        let reconcile = |key: &'static str| {
             let count = {
                 let mut looks = looks.lock().unwrap();
                 looks.push(key);
@@ -107,8 +107,8 @@ mod tests {
             }
         };
         let failures = Mutex::new(Vec::new());
-        let looked = |_, has_failed| failures.lock().unwrap().push(has_failed);
-        work(queue, |_| Span::none(), looked, look).await;
+        let on_reconciled = |_, has_failed| failures.lock().unwrap().push(has_failed);
+        work(queue, |_| Span::none(), on_reconciled, reconcile).await;
         assert_eq!(*looks.lock().unwrap(), ["bad", "good", "bad"]);
         assert_eq!(*failures.lock().unwrap(), [true, false, false]);
     }

@@ -171,15 +171,15 @@ async fn an_answer_that_is_known_is_no_news() {
     let s = Server::new();
     assert!(s.discovery.refresh().await, "nothing was known");
     s.discovery.preferred().await.unwrap();
-    let news = s.discovery.news();
+    let generation = s.discovery.generation();
     assert!(!s.discovery.refresh().await);
-    assert_eq!(s.discovery.news(), news);
+    assert_eq!(s.discovery.generation(), generation);
     drain(&s.log);
     s.discovery.preferred().await.unwrap();
     assert!(drain(&s.log).is_empty(), "what is known counts still");
     s.down.store(503, Ordering::Relaxed);
     assert!(s.discovery.refresh().await, "nothing is known");
-    assert_ne!(s.discovery.news(), news);
+    assert_ne!(s.discovery.generation(), generation);
 }
 
 #[tokio::test(start_paused = true)]
@@ -282,8 +282,8 @@ async fn an_answer_from_before_the_news_is_not_all_there_is() {
     let slot: Arc<std::sync::Mutex<Option<Discovery>>> = Arc::default();
     let watch = Arc::clone(&slot);
     let (client, log) = common::server(move |seen| {
-        let news = watch.lock().unwrap().take();
-        if let Some(discovery) = news {
+        let generation = watch.lock().unwrap().take();
+        if let Some(discovery) = generation {
             discovery.invalidate();
         }
         answer(seen, false)

@@ -12,7 +12,9 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::applier::{Application, Refusal, quotes_a_secret};
-use crate::decision::{Action, Content, Found, Ownership, Policy, Recreation, Wish, decide};
+use crate::decision::{
+    Action, Content, DesiredState, Found, Ownership, Policy, Recreation, decide,
+};
 use crate::item::{Facts, Item, Todo};
 use crate::member::Member;
 use crate::object::{is_managed_by_us_only, prepared, state_of};
@@ -191,7 +193,7 @@ fn is_recreated(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> bool {
         recreation,
         ..Policy::default()
     };
-    decide(found, Wish::Present(policy), || Content::Immutable) == Action::Recreate
+    decide(found, DesiredState::Present(policy), || Content::Immutable) == Action::Recreate
 }
 
 /// Whether the hub's object was deleted and recreated since this one was created on the cluster. Namespaces and CRDs

@@ -37,7 +37,7 @@ impl Member {
                 self.memory.note_scaled(&id, is_scaled);
                 if is_scaled != item.is_scaled {
                     item.is_scaled = is_scaled;
-                    self.look_again(item, facts);
+                    self.inspect_again(item, facts);
                 }
             }
         }

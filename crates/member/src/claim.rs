@@ -312,7 +312,7 @@ fn explain(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Intent {
     /// Only read, and claim the cluster if nobody manages it.
-    Look,
+    Read,
     /// To write.
     Write,
     /// Remove or release objects. The claim is read again first.
@@ -334,7 +334,7 @@ impl Member {
     /// # Errors
     /// The cluster or the hub did not answer.
     pub async fn elsewhere(&self) -> Result<Option<Elsewhere>, ApiError> {
-        self.stand(Intent::Look).await
+        self.verify_claim(Intent::Read).await
     }
 
     /// Call this before each write.
@@ -342,7 +342,7 @@ impl Member {
     /// # Errors
     /// `Rejected`, with a message for people, if another hub manages the cluster.
     pub(crate) async fn may_write(&self) -> Result<(), ApiError> {
-        match self.stand(Intent::Write).await? {
+        match self.verify_claim(Intent::Write).await? {
             Some(elsewhere) => Err(ApiError::Rejected(elsewhere.message)),
             None => Ok(()),
         }
@@ -350,23 +350,23 @@ impl Member {
 
     /// The outcome of a delivery to a cluster that another hub manages; none if this hub may continue.
     pub(crate) async fn refused(&self, intent: Intent) -> Result<Option<Outcome>, ApiError> {
-        let elsewhere = self.stand(intent).await?;
+        let elsewhere = self.verify_claim(intent).await?;
         Ok(elsewhere.map(|elsewhere| Outcome {
             unsupported: Some(elsewhere.message),
             ..Outcome::default()
         }))
     }
 
-    pub(crate) async fn stand(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
+    pub(crate) async fn verify_claim(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
         let Some(hub) = self.claimant.hub() else {
             return Ok(None);
         };
         let signed = &self.claimant.signed;
-        let turn = self.turn(NAME);
+        let work_lock = self.work_lock(NAME);
         let mut held = None;
-        let mut anew = matches!(intent, Intent::Remove | Intent::Leave);
+        let mut bypass_cache = matches!(intent, Intent::Remove | Intent::Leave);
         for _ in 0..TRIES {
-            let read = match anew {
+            let read = match bypass_cache {
                 true => self.read_work(NAME).await?,
                 false => self.find_work(NAME).await?,
             };
@@ -394,7 +394,7 @@ impl Member {
             }
             if held.is_none() {
                 // If many callers find this at the same time, only one writes.
-                held = Some(turn.lock().await);
+                held = Some(work_lock.lock().await);
                 continue;
             }
             // This must come after reading the claim: see the module.
@@ -405,10 +405,10 @@ impl Member {
             next.leaves = intent == Intent::Leave;
             let is_written = self.put_claim(&next, read.as_ref()).await?;
             if !is_written {
-                anew = true;
+                bypass_cache = true;
             } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
                 clock::sleep(OBJECTION).await;
-                anew = true;
+                bypass_cache = true;
             }
         }
         Err(ApiError::transient("the cluster's claim keeps changing"))
@@ -446,7 +446,7 @@ fn is_enough(intent: Intent, verdict: Verdict, claim: Option<&Claim>) -> bool {
     let leaves = claim.is_some_and(|claim| claim.leaves);
     match intent {
         Intent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
-        Intent::Look => verdict != Verdict::Contest && claim.is_some(),
+        Intent::Read => verdict != Verdict::Contest && claim.is_some(),
         Intent::Write | Intent::Remove => verdict == Verdict::Ours && !leaves,
     }
 }

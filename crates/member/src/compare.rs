@@ -117,7 +117,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn at(&mut self, key: &str, look: impl FnOnce(&mut Self)) {
+    fn at(&mut self, key: &str, visit: impl FnOnce(&mut Self)) {
         if self.found.len() >= self.limit {
             return;
         }
@@ -130,7 +130,7 @@ impl<'a> Walk<'a> {
                 other => self.path.push(other),
             }
         }
-        look(self);
+        visit(self);
         self.path.truncate(length);
     }
 

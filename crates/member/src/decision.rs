@@ -154,14 +154,18 @@ pub enum Inside {
     Others,
 }
 
-/// What is desired of an object.
+/// The desired state of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wish {
+pub enum DesiredState {
     /// It should exist.
     Present(Policy),
     /// It is no longer desired.
     Absent(Removal, Inside),
 }
+
+/// The former name of [`DesiredState`].
+#[deprecated(note = "use `DesiredState`")]
+pub type Wish = DesiredState;
 
 /// What happens to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -213,20 +217,20 @@ pub enum Refusal {
 
 /// What happens to an object. See the module for the table. `content` is asked only if the answer depends on it.
 #[must_use]
-pub fn decide(found: Found, wish: Wish, content: impl FnOnce() -> Content) -> Action {
-    match (wish, found) {
-        (Wish::Absent(..), Found::Nothing | Found::Deleted) => Action::Forget,
-        (Wish::Present(_), Found::Nothing) => Action::Create,
-        (Wish::Present(_), Found::Deleted) => Action::Restore,
+pub fn decide(found: Found, desired: DesiredState, content: impl FnOnce() -> Content) -> Action {
+    match (desired, found) {
+        (DesiredState::Absent(..), Found::Nothing | Found::Deleted) => Action::Forget,
+        (DesiredState::Present(_), Found::Nothing) => Action::Create,
+        (DesiredState::Present(_), Found::Deleted) => Action::Restore,
         (
-            Wish::Present(policy),
+            DesiredState::Present(policy),
             Found::Object {
                 ownership,
                 is_going,
             },
         ) => wanted(ownership, is_going, policy, content),
         (
-            Wish::Absent(removal, inside),
+            DesiredState::Absent(removal, inside),
             Found::Object {
                 ownership,
                 is_going,

@@ -1,7 +1,14 @@
 use super::*;
 
 /// What the object is, which policy applies, and what happens: the text of a row, with an example of it.
-type Row = (&'static str, &'static str, Found, Wish, Content, Action);
+type Row = (
+    &'static str,
+    &'static str,
+    Found,
+    DesiredState,
+    Content,
+    Action,
+);
 
 const fn object(ownership: Ownership) -> Found {
     Found::Object {
@@ -23,22 +30,22 @@ const POLICY: Policy = Policy {
     refuses_early: false,
     recreation: Recreation::Never,
 };
-const PRESENT: Wish = Wish::Present(POLICY);
-const EARLY: Wish = Wish::Present(Policy {
+const PRESENT: DesiredState = DesiredState::Present(POLICY);
+const EARLY: DesiredState = DesiredState::Present(Policy {
     refuses_early: true,
     ..POLICY
 });
-const EQUAL_ONLY: Wish = Wish::Present(Policy {
+const EQUAL_ONLY: DesiredState = DesiredState::Present(Policy {
     adopts_equal_only: true,
     ..POLICY
 });
-const RECREATED: Wish = Wish::Present(Policy {
+const RECREATED: DesiredState = DesiredState::Present(Policy {
     recreation: Recreation::OnChange,
     ..POLICY
 });
 
-fn adopting(adoption: Adoption) -> Wish {
-    Wish::Present(Policy { adoption, ..POLICY })
+fn adopting(adoption: Adoption) -> DesiredState {
+    DesiredState::Present(Policy { adoption, ..POLICY })
 }
 
 fn wanted_rows() -> Vec<Row> {
@@ -82,8 +89,8 @@ fn unwanted_rows() -> Vec<Row> {
     use Content::Equal;
     use Ownership::{Ours, Rivals, Shared};
     use Removal as R;
-    const fn absent(removal: Removal) -> Wish {
-        Wish::Absent(removal, Inside::Unknown)
+    const fn absent(removal: Removal) -> DesiredState {
+        DesiredState::Absent(removal, Inside::Unknown)
     }
     #[rustfmt::skip]
     let rows = vec![
@@ -95,8 +102,8 @@ fn unwanted_rows() -> Vec<Row> {
         ("is being deleted", "", going(Ours), absent(R::Delete), Equal, Wait),
         ("may contain objects of others", "", object(Ours), absent(R::Delete), Equal, Inspect),
         ("contains objects of others", "",
-            object(Ours), Wish::Absent(R::Delete, Inside::Others), Equal, Refuse(Refusal::Contents)),
-        ("is ours", "", object(Ours), Wish::Absent(R::Delete, Inside::Nothing), Equal, Delete),
+            object(Ours), DesiredState::Absent(R::Delete, Inside::Others), Equal, Refuse(Refusal::Contents)),
+        ("is ours", "", object(Ours), DesiredState::Absent(R::Delete, Inside::Nothing), Equal, Delete),
     ];
     rows
 }
@@ -121,9 +128,13 @@ fn each_row_of_the_table_holds() {
     let rows: Vec<Row> = wanted_rows().into_iter().chain(unwanted_rows()).collect();
     let documented = documented();
     assert_eq!(documented.len(), rows.len());
-    for (cells, (what, policy, found, wish, content, action)) in documented.iter().zip(rows) {
+    for (cells, (what, policy, found, desired, content, action)) in documented.iter().zip(rows) {
         assert_eq!((cells[0], cells[1]), (what, policy));
-        assert_eq!(decide(found, wish, || content), action, "{what}, {policy}");
+        assert_eq!(
+            decide(found, desired, || content),
+            action,
+            "{what}, {policy}"
+        );
         let name = format!("{action:?}");
         let name = name.split('(').next().unwrap();
         assert!(
@@ -161,6 +172,6 @@ fn only_what_is_ours_or_must_be_equal_is_compared() {
         let _ = decide(object(ownership), PRESENT, unasked);
     }
     let _ = decide(going(Ownership::Ours), PRESENT, unasked);
-    let removal = Wish::Absent(Removal::Delete, Inside::Nothing);
+    let removal = DesiredState::Absent(Removal::Delete, Inside::Nothing);
     let _ = decide(object(Ownership::Ours), removal, unasked);
 }

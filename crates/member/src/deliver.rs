@@ -67,8 +67,8 @@ impl Member {
                 ..Outcome::default()
             });
         }
-        let turn = self.turn(&desired.work_name);
-        let _turn = turn.lock().await;
+        let work_lock = self.work_lock(&desired.work_name);
+        let _guard = work_lock.lock().await;
         let mut result = self.pass(desired, apply, known).await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
             // The AppliedWork has changed. It is read again, and everything is checked once more.
@@ -115,7 +115,7 @@ impl Member {
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
         // it must write.
         let intent = if self.has_work(&desired.work_name) {
-            Intent::Look
+            Intent::Read
         } else {
             Intent::Write
         };
@@ -140,7 +140,7 @@ impl Member {
         self.resolve(&mut items, &facts).await?;
         self.watches.mirror(&desired.work_name, desired.mirror);
         self.claim(&desired.work_name, &items).await;
-        self.look(&mut items, &facts).await?;
+        self.inspect(&mut items, &facts).await?;
         self.leave_to_autoscalers(&mut items, &facts).await;
         self.rule_out_outage(&mut items).await?;
         self.rule_out_deletion(&items, &facts).await?;

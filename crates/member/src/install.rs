@@ -68,7 +68,7 @@ impl Member {
     /// # Errors
     /// The member did not answer, or rejected the request.
     pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
-        if self.stand(Intent::Leave).await?.is_some() {
+        if self.verify_claim(Intent::Leave).await?.is_some() {
             return Ok(Rights::Gone);
         }
         // A claim that the account owns is deleted with it.

@@ -49,10 +49,10 @@ impl Facts {
         let text = text_of(&self.work).unwrap_or_default();
         let digest = self.digest.to_string();
         let known = Record::parse(text);
-        let is_said = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
+        let is_recorded = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
         match &self.revision {
             None => digest,
-            Some(_) if !self.is_taken && is_said => text.to_owned(),
+            Some(_) if !self.is_taken && is_recorded => text.to_owned(),
             Some(revision) => Record::new(Some(self.digest), revision).to_string(),
         }
     }
@@ -85,7 +85,7 @@ pub(crate) enum Todo {
     /// Nothing: it is up to date, or nothing can be done now.
     Nothing,
     /// The object itself must be read.
-    Look,
+    Read,
     /// It must be applied.
     Apply(Basis),
 }

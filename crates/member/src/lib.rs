@@ -19,7 +19,7 @@
 //! | [`availability`], [`report`] | their status |
 //! | [`member`], [`watches`], [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `look`, `apply` | one pass |
+//! | [`deliver`], `inspect`, `apply` | one pass |
 //! | [`remove`], [`contents`] | removal, and what blocks it |
 //! | [`release`] | releases objects that stay, and checks them afterwards |
 //! | [`claim`] | which hub may write |
@@ -40,10 +40,10 @@ pub mod decision;
 pub mod deliver;
 pub mod extract;
 pub mod ignored;
+mod inspect;
 pub mod install;
 pub mod inventory;
 mod item;
-mod look;
 pub mod member;
 pub mod memory;
 pub mod merge;

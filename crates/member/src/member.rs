@@ -27,7 +27,7 @@ use crate::promised::Promised;
 use crate::watches::{AT_ONCE, Scope, Wake, Watches};
 
 /// How long to wait for the first list of AppliedWorks before reading a single one.
-const PATIENCE: Duration = Duration::from_secs(2);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Options for the connection to a member.
 pub struct MemberOptions {
@@ -56,7 +56,7 @@ pub struct Member {
     /// resourceVersions by UID from answers to this engine's own writes.
     own: Arc<DashMap<String, String>>,
     /// Locks, because a Work can't be delivered and removed at the same time.
-    turns: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
+    work_locks: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
     contact: Mutex<Option<Instant>>,
     pub(crate) claimant: Claimant,
     pub(crate) promised: Promised,
@@ -98,7 +98,7 @@ impl Member {
             memory,
             works: Cache::start("applied works", works, watcher::Config::default(), of_works),
             own,
-            turns: DashMap::new(),
+            work_locks: DashMap::new(),
             contact: Mutex::default(),
             claimant: Claimant::default(),
             promised: Promised::default(),
@@ -128,12 +128,12 @@ impl Member {
         *self.contact.lock() = Some(clock::monotonic());
     }
 
-    pub(crate) fn turn(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
-        Arc::clone(&self.turns.entry(work.to_owned()).or_default())
+    pub(crate) fn work_lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
+        Arc::clone(&self.work_locks.entry(work.to_owned()).or_default())
     }
 
-    pub(crate) fn end_turns(&self, work: &str) {
-        self.turns.remove(work);
+    pub(crate) fn remove_work_lock(&self, work: &str) {
+        self.work_locks.remove(work);
     }
 
     /// The AppliedWork with labels that identify its owner, if two placements may claim the name. This must happen
@@ -165,7 +165,7 @@ impl Member {
     pub(crate) async fn find_work(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
         if !self.works.is_synced() && self.works.last_error().is_none() {
             // If the list takes too long, the AppliedWork is read from the server.
-            drop(tokio::time::timeout(PATIENCE, self.works.wait_synced()).await);
+            drop(tokio::time::timeout(SYNC_TIMEOUT, self.works.wait_synced()).await);
         }
         if let Some(work) = self.works.get(&ObjectKey::cluster(name)) {
             return Ok(Some((*work).clone()));
@@ -221,7 +221,8 @@ impl Member {
 
     /// Whether the server answers.
     pub(crate) async fn answers(&self) -> Result<(), ApiError> {
-        match tokio::time::timeout(PATIENCE * 2, self.writer.client().apiserver_version()).await {
+        match tokio::time::timeout(SYNC_TIMEOUT * 2, self.writer.client().apiserver_version()).await
+        {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(ApiError::from_kube(error)),
             Err(_) => Err(ApiError::transient(format!(

@@ -15,7 +15,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// How long finalizers and Pods may take before an object counts as stuck.
 const LINGERING: Duration = Duration::from_secs(30);
 /// After this time without another change, a conflict over an object is over.
-const PEACE: Duration = Duration::from_secs(120);
+const BACKOFF_RESET: Duration = Duration::from_secs(120);
 
 /// See the module. Facts are stored under the object in any version. Failures are also stored under the name of the
 /// AppliedWork, because two placements with equal content have equal digests but may have different results.
@@ -28,7 +28,7 @@ pub struct Memory {
 struct State {
     clean: HashMap<ManifestId, (String, String)>,
     failures: HashMap<ManifestId, HashMap<String, Failure>>,
-    quarrels: HashMap<ManifestId, Quarrel>,
+    revert_backoffs: HashMap<ManifestId, RevertBackoff>,
     scaled: HashSet<ManifestId>,
     /// From when on an object that is being deleted counts as stuck.
     stuck_from: HashMap<ManifestId, Instant>,
@@ -42,7 +42,7 @@ struct Failure {
     problem: Problem,
 }
 
-struct Quarrel {
+struct RevertBackoff {
     count: u32,
     until: Instant,
 }
@@ -90,16 +90,19 @@ impl Memory {
         let mut memory = self.lock();
         memory.settle(work, &id);
         if put_back {
-            let quarrel = memory.quarrels.entry(id.clone()).or_insert(Quarrel {
-                count: 0,
-                until: now,
-            });
-            quarrel.count = if now > quarrel.until + PEACE {
+            let backoff = memory
+                .revert_backoffs
+                .entry(id.clone())
+                .or_insert(RevertBackoff {
+                    count: 0,
+                    until: now,
+                });
+            backoff.count = if now > backoff.until + BACKOFF_RESET {
                 1
             } else {
-                quarrel.count + 1
+                backoff.count + 1
             };
-            quarrel.until = now + pause(quarrel.count);
+            backoff.until = now + pause(backoff.count);
         }
         memory.stuck_from.remove(&id);
         memory.clean.insert(id, state);
@@ -107,10 +110,16 @@ impl Memory {
 
     /// How long to leave a change by somebody else alone, and how many were reverted in a row; none if it can be
     /// reverted now.
-    pub fn quarrel(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
+    pub fn revert_backoff(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
         let memory = self.lock();
-        let quarrel = memory.quarrels.get(&id.any_version())?;
-        (quarrel.until > now).then(|| (quarrel.until - now, quarrel.count))
+        let backoff = memory.revert_backoffs.get(&id.any_version())?;
+        (backoff.until > now).then(|| (backoff.until - now, backoff.count))
+    }
+
+    /// The former name of [`Self::revert_backoff`].
+    #[deprecated(note = "use `revert_backoff`")]
+    pub fn quarrel(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
+        self.revert_backoff(id, now)
     }
 
     /// Records a failure of a Work. Returns how long the Work must wait before it retries the object.
@@ -181,7 +190,7 @@ impl Memory {
     /// Forgets everything about an object.
     pub fn erase(&self, id: &ManifestId) {
         self.forget(id);
-        self.lock().quarrels.remove(&id.any_version());
+        self.lock().revert_backoffs.remove(&id.any_version());
     }
 
     /// Forgets the failures of a deleted Work.
@@ -325,19 +334,22 @@ mod tests {
     #[test]
     fn a_quarrel_slows_down_and_ends() {
         let (memory, now) = (Memory::default(), clock::monotonic());
-        assert_eq!(memory.quarrel(&id(), now), None);
+        assert_eq!(memory.revert_backoff(&id(), now), None);
         memory.applied("w", &id(), state("1"), true, now);
-        assert_eq!(memory.quarrel(&id(), now), Some((FIRST_PAUSE, 1)));
+        assert_eq!(memory.revert_backoff(&id(), now), Some((FIRST_PAUSE, 1)));
         memory.applied("w", &id(), state("2"), true, now);
-        assert_eq!(memory.quarrel(&id(), now), Some((FIRST_PAUSE * 2, 2)));
+        assert_eq!(
+            memory.revert_backoff(&id(), now),
+            Some((FIRST_PAUSE * 2, 2))
+        );
         memory.applied("w", &id(), state("3"), false, now);
         assert_eq!(
-            memory.quarrel(&id(), now).map(|(_, count)| count),
+            memory.revert_backoff(&id(), now).map(|(_, count)| count),
             Some(2),
             "other applies don't count"
         );
-        let later = now + PEACE * 2;
+        let later = now + BACKOFF_RESET * 2;
         memory.applied("w", &id(), state("4"), true, later);
-        assert_eq!(memory.quarrel(&id(), later), Some((FIRST_PAUSE, 1)));
+        assert_eq!(memory.revert_backoff(&id(), later), Some((FIRST_PAUSE, 1)));
     }
 }

@@ -105,7 +105,7 @@ pub fn reclaim(
 /// The patch that moves all fields of all managers, and replaces a value as a whole. Fields that a webhook has added
 /// have no owner, and would survive each apply. `live` has its managedFields.
 #[must_use]
-pub fn anew(
+pub fn force_replace(
     live: &DynamicObject,
     field_manager: &str,
     path: &str,
@@ -115,6 +115,18 @@ pub fn anew(
     let mut steps: Vec<Value> = entries.iter().map(|all| managed_fields(all)).collect();
     steps.push(json!({"op": "replace", "path": path, "value": value}));
     patch(live, steps)
+}
+
+/// The former name of [`force_replace`].
+#[deprecated(note = "use `force_replace`")]
+#[must_use]
+pub fn anew(
+    live: &DynamicObject,
+    field_manager: &str,
+    path: &str,
+    value: &Value,
+) -> Option<json_patch::Patch> {
+    force_replace(live, field_manager, path, value)
 }
 
 /// The patch after which all fields that the hub has applied count as applied in that version. None if they already

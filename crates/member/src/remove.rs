@@ -18,7 +18,9 @@ use windlass_render::manifest::{ManifestId, Problem, is_own};
 use windlass_render::revision::Record;
 use windlass_status::digest::Digest;
 
-use crate::decision::{self, Action, Content, Found, Inside, Ownership, Refusal, Wish, decide};
+use crate::decision::{
+    self, Action, Content, DesiredState, Found, Inside, Ownership, Refusal, decide,
+};
 use crate::inventory::id_of;
 use crate::member::{Member, gvk_of};
 use crate::object::{OWNER_KIND, finalizers, is_going, is_ours, release};
@@ -112,7 +114,7 @@ pub(crate) struct Removed {
 }
 
 /// The state of one object.
-enum Stand {
+enum ObjectState {
     Gone,
     /// It stays without an owner. `changed`: it was released just now.
     Kept {
@@ -162,8 +164,8 @@ impl Member {
                 .iter()
                 .map(|entry| self.remove_entry(entry, work, fate, about).boxed());
             let answers = self.all(requests.collect()).await;
-            for (entry, stand) in batch.into_iter().zip(answers) {
-                self.note_removed(&mut removed, work, id_of(entry), stand, about)?;
+            for (entry, state) in batch.into_iter().zip(answers) {
+                self.note_removed(&mut removed, work, id_of(entry), state, about)?;
             }
             // The controllers that remove the finalizers of custom resources must still exist.
             if number == LAST && !removed.waits.is_empty() && !fate.keeps() {
@@ -180,21 +182,21 @@ impl Member {
         removed: &mut Removed,
         work: &AppliedWork,
         id: ManifestId,
-        stand: Result<Stand, ApiError>,
+        state: Result<ObjectState, ApiError>,
         about: Digest,
     ) -> Result<(), ApiError> {
-        match stand {
-            Ok(Stand::Gone) => {
+        match state {
+            Ok(ObjectState::Gone) => {
                 self.memory.erase(&id);
                 removed.gone.push(id);
             }
-            Ok(Stand::Kept { uid, changed }) => {
+            Ok(ObjectState::Kept { uid, changed }) => {
                 self.memory.erase(&id);
                 removed.released += usize::from(changed);
                 removed.kept.push((id.clone(), uid));
                 removed.gone.push(id);
             }
-            Ok(Stand::Deleting(finalizers)) => {
+            Ok(ObjectState::Deleting(finalizers)) => {
                 if self.memory.is_stuck(&id, false, clock::monotonic()) {
                     let why = format!("{id} is still being deleted{finalizers}");
                     removed.stuck.push((id.clone(), why));
@@ -205,7 +207,7 @@ impl Member {
                 };
                 removed.wait(format!("{id} to be gone{finalizers}"), WAIT, progress);
             }
-            Ok(Stand::Waits(what, wait, progress)) => {
+            Ok(ObjectState::Waits(what, wait, progress)) => {
                 if self.memory.is_stuck(&id, false, clock::monotonic()) {
                     removed.stuck.push((id, what.clone()));
                 }
@@ -239,23 +241,23 @@ impl Member {
         work: &AppliedWork,
         fate: Fate,
         about: Digest,
-    ) -> Result<Stand, ApiError> {
+    ) -> Result<ObjectState, ApiError> {
         let id = id_of(entry);
         let held = self
             .memory
             .held(name_of(work), &id, about, clock::monotonic());
         if let Some((problem, left)) = held {
-            return Ok(Stand::Waits(problem.message, left, Progress::Blocked));
+            return Ok(ObjectState::Waits(problem.message, left, Progress::Blocked));
         }
         let Some(kind) = self.kind_of(entry, &id).await? else {
-            return Ok(Stand::Gone);
+            return Ok(ObjectState::Gone);
         };
         let Some(live) = self
             .writer
             .get_dyn(&kind, id.namespace.as_deref(), &id.name)
             .await?
         else {
-            return Ok(Stand::Gone);
+            return Ok(ObjectState::Gone);
         };
         let (action, held) = self.removal_of(entry, &live, work, fate).await?;
         match action {
@@ -277,11 +279,11 @@ impl Member {
                 let now = clock::monotonic();
                 let name = name_of(work);
                 let wait = self.memory.failed(name, &id, about, &problem, None, now);
-                Ok(Stand::Waits(problem.message, wait, Progress::Blocked))
+                Ok(ObjectState::Waits(problem.message, wait, Progress::Blocked))
             }
-            Action::Wait => Ok(Stand::Deleting(finalizers(&live))),
+            Action::Wait => Ok(ObjectState::Deleting(finalizers(&live))),
             Action::Delete => self.delete(&kind, &id, &live).await,
-            _ => Ok(Stand::Gone),
+            _ => Ok(ObjectState::Gone),
         }
     }
 
@@ -306,7 +308,11 @@ impl Member {
             is_going: is_going(live),
         };
         let removal = removal(&id, entry, fate, other);
-        let action = |inside| decide(found, Wish::Absent(removal, inside), || Content::Equal);
+        let action = |inside| {
+            decide(found, DesiredState::Absent(removal, inside), || {
+                Content::Equal
+            })
+        };
         Ok(match action(Inside::Unknown) {
             Action::Inspect => match self.held_by_contents(&id, live, work_uid).await? {
                 Some(held) => (action(Inside::Others), held),
@@ -321,7 +327,7 @@ impl Member {
         kind: &ApiResource,
         id: &ManifestId,
         live: &DynamicObject,
-    ) -> Result<Stand, ApiError> {
+    ) -> Result<ObjectState, ApiError> {
         let (namespace, uid) = (id.namespace.as_deref(), live.metadata.uid.as_deref());
         self.writer
             .delete_dyn(kind, namespace, &id.name, uid, Propagation::Background)
@@ -335,9 +341,9 @@ impl Member {
                 .await?
                 .is_some()
         {
-            return Ok(Stand::Deleting(finalizers(live)));
+            return Ok(ObjectState::Deleting(finalizers(live)));
         }
-        Ok(Stand::Gone)
+        Ok(ObjectState::Gone)
     }
 
     async fn release(
@@ -346,7 +352,7 @@ impl Member {
         mut live: DynamicObject,
         work_uid: &str,
         creator: Option<String>,
-    ) -> Result<Stand, ApiError> {
+    ) -> Result<ObjectState, ApiError> {
         let before = live.clone();
         release(&mut live, work_uid);
         if let Some(uid) = creator {
@@ -357,13 +363,13 @@ impl Member {
         if live == before {
             // It was released before, but that was not recorded.
             let changed = false;
-            return Ok(Stand::Kept { uid, changed });
+            return Ok(ObjectState::Kept { uid, changed });
         }
         match self.writer.replace_dyn(kind, &live).await {
-            Ok(_) => Ok(Stand::Kept { uid, changed: true }),
-            Err(ApiError::NotFound(_)) => Ok(Stand::Gone),
+            Ok(_) => Ok(ObjectState::Kept { uid, changed: true }),
+            Err(ApiError::NotFound(_)) => Ok(ObjectState::Gone),
             // Somebody else has changed the object. The next step reads it again.
-            Err(ApiError::Conflict(_)) => Ok(Stand::Waits(
+            Err(ApiError::Conflict(_)) => Ok(ObjectState::Waits(
                 format!("{} {} to be released", kind.kind, live.name_any()),
                 Duration::from_millis(200),
                 Progress::Routine,

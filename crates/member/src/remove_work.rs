@@ -44,8 +44,8 @@ impl Member {
         uid: Option<&str>,
         mode: RemovalMode,
     ) -> RemovalStep {
-        let turn = self.turn(work);
-        let held = turn.lock().await;
+        let work_lock = self.work_lock(work);
+        let held = work_lock.lock().await;
         let result = self.remove_all(work, (placement, uid), mode).await;
         if result.is_ok() {
             self.note_contact();
@@ -56,7 +56,7 @@ impl Member {
             self.watches.mirror(work, false);
             self.watches.claim(work, &[]).await;
             self.memory.end(work);
-            self.end_turns(work);
+            self.remove_work_lock(work);
         }
         step
     }
@@ -80,7 +80,7 @@ impl Member {
         let keep = matches!(mode, RemovalMode::Abandon | RemovalMode::Leave)
             || is_others && mode == RemovalMode::Purge
             || record.is_taking;
-        if self.stand(Intent::Remove).await?.is_some() {
+        if self.verify_claim(Intent::Remove).await?.is_some() {
             // This hub must not touch what another hub manages, and that must not block the deletion here.
             return Ok(Removal::Done.into());
         }

@@ -10,7 +10,9 @@ use windlass_render::manifest::{Manifest, Problem};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::compare::first_difference;
-use crate::decision::{Action, Adoption, Content, Found, Ownership, Policy, Refusal, Wish, decide};
+use crate::decision::{
+    Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
+};
 use crate::object::OWNER_KIND;
 
 /// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
@@ -47,7 +49,7 @@ pub fn check(
         is_going: false,
     };
     let content = || content(manifest, live);
-    match decide(found, Wish::Present(policy(apply)), content) {
+    match decide(found, DesiredState::Present(policy(apply)), content) {
         Action::Refuse(why) => Err(problem(why, manifest, live, dead_owners, apply)),
         _ => Ok(()),
     }

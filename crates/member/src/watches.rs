@@ -25,10 +25,10 @@ use crate::object::{state_of, works_of};
 
 /// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
 /// blocks nothing.
-const PATIENCE: Duration = Duration::from_secs(2);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a change may wait that only has another message for the same state. Some controllers put a counter or a
 /// time into messages. Without the wait, each of their attempts would cause a pass and a write on every cluster.
-const WORDS_WAIT: Duration = Duration::from_secs(30);
+const MESSAGE_DELAY: Duration = Duration::from_secs(30);
 /// All other changes are processed without a wait.
 pub(crate) const AT_ONCE: Duration = Duration::ZERO;
 
@@ -114,7 +114,7 @@ impl Watches {
             .filter(|cache| !cache.is_synced() && cache.last_error().is_none());
         let first_lists = join_all(unsynced.map(Cache::wait_synced));
         // If a list takes too long, the objects are read one by one.
-        drop(tokio::time::timeout(PATIENCE, first_lists).await);
+        drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
     }
 
     /// Sets whether a Work is woken for every change of a status.
@@ -201,7 +201,7 @@ impl Watches {
         let options = CacheOptions {
             trim: Some(trim as fn(&mut DynamicObject)),
             on_change: Arc::new(move |change: &Change<DynamicObject>| {
-                listener.hear(&template, change);
+                listener.handle_change(&template, change);
             }),
             ..Default::default()
         };
@@ -220,7 +220,7 @@ impl Watches {
 }
 
 impl Listener {
-    fn hear(&self, template: &ManifestId, change: &Change<DynamicObject>) {
+    fn handle_change(&self, template: &ManifestId, change: &Change<DynamicObject>) {
         let id = id_in(template, &change.key);
         match &change.new {
             None => {
@@ -240,9 +240,9 @@ impl Listener {
                         .for_each(|owner| (self.wake)(&owner, AT_ONCE));
                     return;
                 }
-                let news = news(template, change, self.scope.stands_otherwise);
-                if news != News::State {
-                    self.hear_talk(change, new, news);
+                let impact = impact(template, change, self.scope.stands_otherwise);
+                if impact != Impact::State {
+                    self.handle_same_state(change, new, impact);
                     return;
                 }
                 if is_container(&id) {
@@ -259,17 +259,22 @@ impl Listener {
         owners.iter().for_each(|work| (self.wake)(work, AT_ONCE));
     }
 
-    /// For an object whose state has not changed.
-    fn hear_talk(&self, change: &Change<DynamicObject>, new: &DynamicObject, news: News) {
+    /// Handles a change that leaves the object's state the same.
+    fn handle_same_state(
+        &self,
+        change: &Change<DynamicObject>,
+        new: &DynamicObject,
+        impact: Impact,
+    ) {
         let is_mirrored = !self.mirrors.is_empty() && is_status_new(change);
-        if !is_mirrored && news == News::Nothing {
+        if !is_mirrored && impact == Impact::Nothing {
             return;
         }
         for work in (self.scope.owners)(new) {
             if is_mirrored && self.mirrors.contains(&work) {
                 (self.wake)(&work, AT_ONCE);
-            } else if news == News::Words {
-                (self.wake)(&work, WORDS_WAIT);
+            } else if impact == Impact::Message {
+                (self.wake)(&work, MESSAGE_DELAY);
             }
         }
     }
@@ -312,22 +317,22 @@ fn trim(object: &mut DynamicObject) {
 
 /// What a change of an object means to its owners.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum News {
+enum Impact {
     /// Nothing: most changes are in the status and don't affect availability.
     Nothing,
     /// The same state with another message.
-    Words,
+    Message,
     /// The object or its state has changed.
     State,
 }
 
-fn news(
+fn impact(
     template: &ManifestId,
     change: &Change<DynamicObject>,
     stands_otherwise: fn(&ManifestId, &DynamicObject, &DynamicObject) -> bool,
-) -> News {
+) -> Impact {
     let (Some(old), Some(new)) = (&change.old, &change.new) else {
-        return News::State;
+        return Impact::State;
     };
     let (was, is) = (&old.metadata, &new.metadata);
     let same_metadata = was.uid == is.uid
@@ -341,13 +346,13 @@ fn news(
         _ => without_status(old) == without_status(new),
     };
     if !same_metadata || !same_content {
-        News::State
+        Impact::State
     } else if !stands_otherwise(template, old, new) {
-        News::Nothing
+        Impact::Nothing
     } else if stands_otherwise(template, &wordless(old), &wordless(new)) {
-        News::State
+        Impact::State
     } else {
-        News::Words
+        Impact::Message
     }
 }
 
@@ -414,14 +419,14 @@ mod tests {
         };
         let base = || object(1, "x", 2, 1, "");
         for (new, expected) in [
-            (base(), News::Nothing),
-            (object(1, "x", 2, 1, "talk"), News::Nothing),
-            (object(1, "x", 2, 2, ""), News::State),
-            (object(2, "x", 3, 1, ""), News::State),
-            (object(1, "y", 2, 1, ""), News::State),
+            (base(), Impact::Nothing),
+            (object(1, "x", 2, 1, "talk"), Impact::Nothing),
+            (object(1, "x", 2, 2, ""), Impact::State),
+            (object(2, "x", 3, 1, ""), Impact::State),
+            (object(1, "y", 2, 1, ""), Impact::State),
         ] {
             assert_eq!(
-                news(&deployment, &change(base(), new.clone()), placed()),
+                impact(&deployment, &change(base(), new.clone()), placed()),
                 expected,
                 "{new}"
             );
@@ -447,33 +452,37 @@ mod tests {
             (
                 waits(),
                 says("Ready", "False", "1 of 2", "12:01"),
-                News::Nothing,
+                Impact::Nothing,
             ),
             (
                 waits(),
                 says("Ready", "False", "2 of 2", "12:00"),
-                News::Words,
+                Impact::Message,
             ),
-            (waits(), because("Slow", "2 of 2"), News::State),
+            (waits(), because("Slow", "2 of 2"), Impact::State),
             (
                 waits(),
                 says("Ready", "True", "1 of 2", "12:00"),
-                News::State,
+                Impact::State,
             ),
             (
                 waits(),
                 says("Stalled", "True", "1 of 2", "12:00"),
-                News::State,
+                Impact::State,
             ),
-            (silent(), waits(), News::State),
+            (silent(), waits(), Impact::State),
             (
                 silent(),
                 says("Synced", "False", "", "12:00"),
-                News::Nothing,
+                Impact::Nothing,
             ),
         ] {
             let row = format!("{old} to {new}");
-            assert_eq!(news(&site, &change(old, new), placed()), expected, "{row}");
+            assert_eq!(
+                impact(&site, &change(old, new), placed()),
+                expected,
+                "{row}"
+            );
         }
         let config = ManifestId {
             version: "v1".into(),
@@ -481,9 +490,9 @@ mod tests {
             ..Default::default()
         };
         let data = |value: &str| json!({"metadata": {"name": "a"}, "data": {"k": value}});
-        for (value, expected) in [("2", News::State), ("1", News::Nothing)] {
+        for (value, expected) in [("2", Impact::State), ("1", Impact::Nothing)] {
             let change = change(data("1"), data(value));
-            assert_eq!(news(&config, &change, placed()), expected);
+            assert_eq!(impact(&config, &change, placed()), expected);
         }
     }
 
@@ -510,13 +519,19 @@ mod tests {
             json!({"metadata": {"name": "a", "generation": 1}, "status": {"conditions": [
                 {"type": "Ready", "status": "False", "reason": reason, "message": message}]}})
         };
-        let hear = |new: Value| {
-            listener.hear(&site, &change(waits("R", "1 of 2"), new));
+        let handle_change = |new: Value| {
+            listener.handle_change(&site, &change(waits("R", "1 of 2"), new));
             woken.try_iter().collect::<Vec<_>>()
         };
-        assert_eq!(hear(waits("R", "1 of 2")), []);
-        assert_eq!(hear(waits("R", "2 of 2")), [("a".to_owned(), WORDS_WAIT)]);
-        assert_eq!(hear(waits("S", "1 of 2")), [("a".to_owned(), AT_ONCE)]);
+        assert_eq!(handle_change(waits("R", "1 of 2")), []);
+        assert_eq!(
+            handle_change(waits("R", "2 of 2")),
+            [("a".to_owned(), MESSAGE_DELAY)]
+        );
+        assert_eq!(
+            handle_change(waits("S", "1 of 2")),
+            [("a".to_owned(), AT_ONCE)]
+        );
     }
 
     #[test]

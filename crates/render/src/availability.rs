@@ -92,34 +92,34 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
 /// The parts of a custom resource that determine its health. The rest may be large.
 fn statement(id: &ManifestId, live: &DynamicObject) -> Value {
     let metadata = &live.metadata;
-    let mut told = json!({
+    let mut summary = json!({
         "apiVersion": id.api_version(),
         "kind": id.kind,
         "metadata": {},
         "status": {},
     });
     if let Some(generation) = metadata.generation {
-        told["metadata"]["generation"] = json!(generation);
+        summary["metadata"]["generation"] = json!(generation);
     }
     if let Some(time) = &metadata.deletion_timestamp {
-        told["metadata"]["deletionTimestamp"] = json!(time);
+        summary["metadata"]["deletionTimestamp"] = json!(time);
     }
     for field in ["observedGeneration", "conditions"] {
         if let Some(value) = live.data.pointer(&format!("/status/{field}")) {
-            told["status"][field] = value.clone();
+            summary["status"][field] = value.clone();
         }
     }
-    told
+    summary
 }
 
-fn custom(told: &Value) -> Availability {
-    if !health::is_tracked(told) {
+fn custom(summary: &Value) -> Availability {
+    if !health::is_tracked(summary) {
         return Availability::NotTrackable;
     }
     // The time matters only for pods.
-    let health = health::assess(told, Timestamp::UNIX_EPOCH);
+    let health = health::assess(summary, Timestamp::UNIX_EPOCH);
     match health.verdict.status {
-        Status::Current if health::is_scaled_to_zero(told) => Availability::ScaledToZero,
+        Status::Current if health::is_scaled_to_zero(summary) => Availability::ScaledToZero,
         Status::Current => Availability::Available,
         Status::Failed => Availability::Failed(health.why()),
         Status::InProgress | Status::Terminating => Availability::NotYet(health.why()),

@@ -161,8 +161,8 @@ impl Confinement {
     /// # Errors
     /// There is an unknown word.
     pub fn new(list: &str) -> Result<Self, PrivilegeError> {
-        let words = list.split([',', ';']).map(str::trim);
-        let allowed = words
+        let entries = list.split([',', ';']).map(str::trim);
+        let allowed = entries
             .filter(|word| !word.is_empty())
             .map(|word| {
                 let known = Privilege::ALL.into_iter().find(|p| p.as_str() == word);

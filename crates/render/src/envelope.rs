@@ -111,7 +111,7 @@ fn unpack(
     if envelope.name.len() >= 64 {
         opened.problems.push(format!(
             "the name of {} has {} characters, but must have fewer than 64",
-            words(envelope),
+            describe(envelope),
             envelope.name.len()
         ));
         return;
@@ -124,7 +124,7 @@ fn unpack(
     let Some(Value::Object(data)) = data else {
         opened
             .problems
-            .push(format!("{} has no data", words(envelope)));
+            .push(format!("{} has no data", describe(envelope)));
         return;
     };
     let mut entries: Vec<_> = data.into_iter().collect();
@@ -138,12 +138,12 @@ fn unpack(
         if fault.is_none() && refused.is_none() && !id.name.is_empty() {
             duplicate_of = seen.get(&key(&id)).cloned();
             seen.entry(key(&id))
-                .or_insert_with(|| format!("{}, key {name:?}", words(envelope)));
+                .or_insert_with(|| format!("{}, key {name:?}", describe(envelope)));
         }
         match fault {
             Some(why) => opened
                 .problems
-                .push(format!("{}, key {name:?}: {why}", words(envelope))),
+                .push(format!("{}, key {name:?}: {why}", describe(envelope))),
             None => opened.parts.push(OpenedPart {
                 object: manifest,
                 source,
@@ -218,7 +218,7 @@ fn key(id: &ObjectId<'_>) -> String {
 }
 
 /// An envelope in the form that messages use.
-pub fn words(envelope: &EnvelopeIdentifier) -> impl fmt::Display {
+pub fn describe(envelope: &EnvelopeIdentifier) -> impl fmt::Display {
     match &envelope.namespace {
         Some(namespace) => format!("ResourceEnvelope {namespace}/{}", envelope.name),
         None => format!("ClusterResourceEnvelope {}", envelope.name),

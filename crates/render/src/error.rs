@@ -49,7 +49,7 @@ impl fmt::Display for RenderError {
             write!(f, ", {object}")?;
         }
         if let Some(envelope) = &self.envelope {
-            write!(f, " in {}", crate::envelope::words(envelope))?;
+            write!(f, " in {}", crate::envelope::describe(envelope))?;
         }
         if let Some(by) = &self.by {
             write!(f, ", {by}")?;

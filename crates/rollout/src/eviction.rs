@@ -270,7 +270,7 @@ impl<'a> Ledger<'a> {
         if let Some(uid) = noted
             && !self.stands(uid)
         {
-            let message = said(eviction)
+            let message = execution_message(eviction)
                 .unwrap_or_else(|| format!("Evicted: {placement} from cluster {cluster}"));
             return (Outcome::Executed, Why::new(message, ""));
         }
@@ -382,7 +382,7 @@ impl<'a> Ledger<'a> {
             return Ok(Why::new(why, ""));
         };
         let left = self.left(budget, placement, policy)?;
-        let said = |how: &str| {
+        let execution_message = |how: &str| {
             format!(
                 "Eviction is {how} by specified ClusterResourcePlacementDisruptionBudget, availablePlacements: {}, \
                  totalPlacements: {}",
@@ -390,9 +390,9 @@ impl<'a> Ledger<'a> {
             )
         };
         if left.number > 0 {
-            Ok(Why::new(said("allowed"), ""))
+            Ok(Why::new(execution_message("allowed"), ""))
         } else {
-            Err(Why::new(said("blocked"), left.rule))
+            Err(Why::new(execution_message("blocked"), left.rule))
         }
     }
 
@@ -456,7 +456,7 @@ impl<'a> Ledger<'a> {
 }
 
 /// The message about the execution in the eviction's status.
-fn said(eviction: &ClusterResourcePlacementEviction) -> Option<String> {
+fn execution_message(eviction: &ClusterResourcePlacementEviction) -> Option<String> {
     let conditions = eviction.status.as_ref()?.conditions.as_deref()?;
     find(conditions, EvictionCondition::Executed.as_str()).map(|c| c.message.clone())
 }

@@ -77,7 +77,7 @@ impl<'a> Required<'a> {
     }
 
     /// Terms that no cluster can match, with the reason.
-    pub(crate) fn trouble(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn errors(&self) -> impl Iterator<Item = String> {
         let numbered = self.terms.iter().enumerate();
         numbered.filter_map(|(index, term)| {
             let why = term.as_ref().err()?;
@@ -94,7 +94,7 @@ impl<'a> Required<'a> {
         if self.terms.is_empty() {
             return Ok(());
         }
-        let mut trouble = None;
+        let mut first_error = None;
         for (index, term) in self.terms.iter().enumerate() {
             let matched = match term {
                 Ok(term) => term.matches(cluster),
@@ -103,11 +103,11 @@ impl<'a> Required<'a> {
             match matched {
                 Ok(true) => return Ok(()),
                 Ok(false) => {}
-                Err(error) => trouble = trouble.or(Some((index + 1, error))),
+                Err(error) => first_error = first_error.or(Some((index + 1, error))),
             }
         }
         let text = "cluster does not match any required affinity term";
-        Err(match trouble {
+        Err(match first_error {
             Some((number, error)) => format!("{text} (term {number}: {error})"),
             None => text.to_owned(),
         })
@@ -116,12 +116,12 @@ impl<'a> Required<'a> {
 
 /// The weighted preferences, with the facts about the whole fleet that they need.
 pub(crate) struct Preferred<'a> {
-    wishes: Vec<Wish<'a>>,
+    weighted_terms: Vec<WeightedTerm<'a>>,
     /// Preferences that can't be evaluated, with the reason.
-    pub(crate) trouble: Vec<String>,
+    pub(crate) errors: Vec<String>,
 }
 
-struct Wish<'a> {
+struct WeightedTerm<'a> {
     weight: i32,
     term: Term<'a>,
     sorter: Option<Sorter<'a>>,
@@ -139,7 +139,7 @@ impl<'a> Preferred<'a> {
         policy: Option<&'a PlacementPolicy>,
         clusters: &[&'a ClusterView<'a>],
     ) -> Self {
-        let wishes = cluster_affinity(policy)
+        let weighted_terms = cluster_affinity(policy)
             .and_then(|a| {
                 a.preferred_during_scheduling_ignored_during_execution
                     .as_deref()
@@ -147,13 +147,13 @@ impl<'a> Preferred<'a> {
             .unwrap_or_default();
         // A preference that can't be evaluated adds nothing for any cluster.
         let mut preferred = Preferred {
-            wishes: Vec::new(),
-            trouble: Vec::new(),
+            weighted_terms: Vec::new(),
+            errors: Vec::new(),
         };
-        for (index, wish) in wishes.iter().enumerate() {
-            match Wish::new(wish, clusters) {
-                Ok(wish) => preferred.wishes.push(wish),
-                Err(error) => preferred.trouble.push(format!(
+        for (index, weighted) in weighted_terms.iter().enumerate() {
+            match WeightedTerm::new(weighted, clusters) {
+                Ok(weighted) => preferred.weighted_terms.push(weighted),
+                Err(error) => preferred.errors.push(format!(
                     "preferred affinity term {} is ignored: {error}",
                     index + 1
                 )),
@@ -164,18 +164,18 @@ impl<'a> Preferred<'a> {
 
     /// The sum over all preferences.
     pub(crate) fn score(&self, cluster: &ClusterView<'_>) -> i32 {
-        self.wishes
-            .iter()
-            .fold(0, |sum: i32, wish| sum.saturating_add(wish.score(cluster)))
+        self.weighted_terms.iter().fold(0, |sum: i32, weighted| {
+            sum.saturating_add(weighted.score(cluster))
+        })
     }
 }
 
-impl<'a> Wish<'a> {
+impl<'a> WeightedTerm<'a> {
     fn new(
-        wish: &'a PreferredClusterSelector,
+        weighted: &'a PreferredClusterSelector,
         clusters: &[&'a ClusterView<'a>],
     ) -> Result<Self, String> {
-        let sorter = match &wish.preference.property_sorter {
+        let sorter = match &weighted.preference.property_sorter {
             None => None,
             Some(sorter) => {
                 let property = Property::parse(&sorter.name)?;
@@ -187,9 +187,9 @@ impl<'a> Wish<'a> {
                 })
             }
         };
-        Ok(Wish {
-            weight: wish.weight,
-            term: Term::new(&wish.preference)?,
+        Ok(WeightedTerm {
+            weight: weighted.weight,
+            term: Term::new(&weighted.preference)?,
             sorter,
         })
     }

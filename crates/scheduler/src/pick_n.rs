@@ -67,7 +67,7 @@ pub(crate) fn pick_n(context: &Context<'_>) -> Schedule {
     };
     Schedule {
         wake_at,
-        trouble: preferred.trouble,
+        trouble: preferred.errors,
         ..Schedule::new(selected, unselected, outcome)
     }
 }
@@ -139,7 +139,7 @@ fn candidates<'a>(
     let mut filtered = Vec::new();
     for cluster in context.clusters.iter().filter(|c| !taken.contains(c.name)) {
         let obsolete = context.is_obsolete(cluster.name);
-        let (until, trouble) = match context.fit(cluster) {
+        let (until, ineligible_reason) = match context.fit(cluster) {
             Fit::Fits(until) => (until, None),
             Fit::Paused(why) if obsolete => (Timestamp::MAX, Some(why)),
             Fit::Paused(why) | Fit::Unfit(why) => {
@@ -148,7 +148,7 @@ fn candidates<'a>(
             }
         };
         let rank = Rank {
-            eligible: trouble.is_none(),
+            eligible: ineligible_reason.is_none(),
             affinity: preferred.score(cluster),
             obsolete,
             name: cluster.name,
@@ -158,7 +158,7 @@ fn candidates<'a>(
             Candidate {
                 rank,
                 until,
-                trouble,
+                ineligible_reason,
             },
         ));
     }
@@ -177,7 +177,7 @@ fn leftovers(
     for (signature, group) in pool.rest() {
         let score = spread.score(&signature);
         for candidate in group {
-            match (&candidate.trouble, score) {
+            match (&candidate.ineligible_reason, score) {
                 (Some(why), _) => filtered.push(reason::filtered(candidate.rank.name, why)),
                 (None, Err(constraint)) => filtered.push(reason::filtered(
                     candidate.rank.name,

@@ -12,7 +12,7 @@ pub(crate) struct Candidate<'a> {
     /// Until when it stays eligible if it does not report again.
     pub(crate) until: Timestamp,
     /// Why it is not eligible.
-    pub(crate) trouble: Option<String>,
+    pub(crate) ineligible_reason: Option<String>,
 }
 
 /// The order among clusters with the same spread: the last one is the best.

@@ -171,11 +171,11 @@ pub(crate) fn contradiction(tests: &[Test<'_>]) -> Option<String> {
             let hole = of_it().find(|test| !test.accepts(value))?;
             Some(vec![one, other, hole])
         })?;
-        let words: Vec<String> = faults
+        let descriptions: Vec<String> = faults
             .iter()
             .map(|test| format!("{} {}", test.operator, test.text))
             .collect();
-        let (last, first) = words.split_last()?;
+        let (last, first) = descriptions.split_last()?;
         Some(format!(
             "tests of property {:?} contradict each other: {} and {last}",
             one.name,

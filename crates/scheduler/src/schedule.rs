@@ -20,7 +20,7 @@ pub fn schedule(view: &SchedulingView<'_>, now: Timestamp) -> Schedule {
         Some(PlacementType::PickN) => pick_n::pick_n(&context),
         Some(PlacementType::PickFixed) => pick_fixed(&context),
     };
-    let required = context.required.trouble();
+    let required = context.required.errors();
     schedule.trouble.splice(0..0, required);
     schedule
 }

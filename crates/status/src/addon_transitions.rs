@@ -19,18 +19,18 @@ use crate::transitions::Transition;
 /// The events after a change of a repository.
 #[must_use]
 pub fn of_repository(old: &[Condition], new: &[Condition]) -> Vec<Transition> {
-    let mut news = Vec::new();
-    news.extend(turned(old, new, "Ready", "Sync", false));
+    let mut events = Vec::new();
+    events.extend(turned(old, new, "Ready", "Sync", false));
     let synced = turned(old, new, "Synced", "Sync", true);
     // If Synced and Stalled change for the same reason, there is only one event.
     let synced = synced.filter(|synced| {
-        !news
+        !events
             .iter()
-            .any(|told| told.note == synced.note && told.is_warning)
+            .any(|event| event.note == synced.note && event.is_warning)
     });
-    news.extend(synced);
-    news.extend(stalled(old, new, &news, "Sync"));
-    news
+    events.extend(synced);
+    events.extend(stalled(old, new, &events, "Sync"));
+    events
 }
 
 /// The events after a change of an Addon. `render` identifies the render that the status is about.
@@ -39,25 +39,26 @@ pub fn of_addon(
     old: (&[Condition], Option<&str>),
     new: (&[Condition], Option<&str>),
 ) -> Vec<Transition> {
-    let mut news = Vec::new();
+    let mut events = Vec::new();
     let rendered = find(new.0, "Rendered");
     let before = find(old.0, "Rendered");
-    if let Some(told) = rendered {
-        let same =
-            before.is_some_and(|was| status(was) == status(told) && was.reason == told.reason);
-        let is_good = status(told) == Status::True;
-        if (!same && status(told) != Status::Unknown) || (is_good && old.1 != new.1) {
-            news.push(tell(told, !is_good, "Render", new.1));
+    if let Some(condition) = rendered {
+        let same = before
+            .is_some_and(|was| status(was) == status(condition) && was.reason == condition.reason);
+        let is_good = status(condition) == Status::True;
+        if (!same && status(condition) != Status::Unknown) || (is_good && old.1 != new.1) {
+            events.push(to_event(condition, !is_good, "Render", new.1));
         }
     }
     let ready = turned(old.0, new.0, "Ready", "Place", false);
-    let said = |ready: &Transition| news.iter().any(|news| news.reason == ready.reason);
+    let reported = |ready: &Transition| events.iter().any(|event| event.reason == ready.reason);
     let reconciling = find(new.0, "Reconciling");
-    let on_its_way = reconciling.is_some_and(|told| told.reason != "ProgressingWithRetry");
-    let ready = ready.filter(|ready| !(said(ready) || ready.is_warning && on_its_way));
-    news.extend(ready);
-    news.extend(stalled(old.0, new.0, &news, "Place"));
-    news
+    let on_its_way =
+        reconciling.is_some_and(|condition| condition.reason != "ProgressingWithRetry");
+    let ready = ready.filter(|ready| !(reported(ready) || ready.is_warning && on_its_way));
+    events.extend(ready);
+    events.extend(stalled(old.0, new.0, &events, "Place"));
+    events
 }
 
 /// A condition that became True or False. `quiet` omits the first True.
@@ -68,41 +69,43 @@ fn turned(
     action: &'static str,
     quiet: bool,
 ) -> Option<Transition> {
-    let told = find(new, type_)?;
+    let condition = find(new, type_)?;
     let was = find(old, type_).map(status);
-    let is = status(told);
-    let news = match is {
+    let is = status(condition);
+    let is_new = match is {
         Status::Unknown => false,
         Status::False => was != Some(Status::False),
         Status::True if quiet => was == Some(Status::False),
         Status::True => was != Some(Status::True),
     };
-    news.then(|| tell(told, is == Status::False, action, None))
+    is_new.then(|| to_event(condition, is == Status::False, action, None))
 }
 
 fn stalled(
     old: &[Condition],
     new: &[Condition],
-    said: &[Transition],
+    reported: &[Transition],
     action: &'static str,
 ) -> Option<Transition> {
-    let told = find(new, "Stalled")?;
-    let same = find(old, "Stalled").is_some_and(|was| was.reason == told.reason);
-    let said = said.iter().any(|news| news.reason == told.reason);
-    (!same && !said).then(|| tell(told, true, action, None))
+    let condition = find(new, "Stalled")?;
+    let same = find(old, "Stalled").is_some_and(|was| was.reason == condition.reason);
+    let reported = reported
+        .iter()
+        .any(|event| event.reason == condition.reason);
+    (!same && !reported).then(|| to_event(condition, true, action, None))
 }
 
-fn tell(
-    told: &Condition,
+fn to_event(
+    condition: &Condition,
     is_warning: bool,
     action: &'static str,
     about: Option<&str>,
 ) -> Transition {
     Transition {
         is_warning,
-        reason: told.reason.clone(),
+        reason: condition.reason.clone(),
         action,
-        note: told.message.clone(),
+        note: condition.message.clone(),
         cluster: None,
         index: about.unwrap_or_default().to_owned(),
     }
@@ -125,9 +128,10 @@ mod tests {
             .collect()
     }
 
-    fn reasons(news: &[Transition]) -> Vec<(bool, &str)> {
-        news.iter()
-            .map(|news| (news.is_warning, news.reason.as_str()))
+    fn reasons(events: &[Transition]) -> Vec<(bool, &str)> {
+        events
+            .iter()
+            .map(|event| (event.is_warning, event.reason.as_str()))
             .collect()
     }
 
@@ -149,11 +153,12 @@ mod tests {
             ("Synced", "False", "SyncFailed"),
             ("Stalled", "True", "AuthenticationFailed"),
         ];
-        let mut told = conditions(refused);
-        told.iter_mut()
+        let mut rejected = conditions(refused);
+        rejected
+            .iter_mut()
             .for_each(|condition| condition.message = "401".to_owned());
         assert_eq!(
-            reasons(&of_repository(&conditions(healthy), &told)),
+            reasons(&of_repository(&conditions(healthy), &rejected)),
             [(true, "AuthenticationFailed")]
         );
         let rows: &[(&[_], &[_], &[_])] = &[
@@ -171,8 +176,8 @@ mod tests {
             ),
         ];
         for (old, new, expected) in rows {
-            let news = of_repository(&conditions(old), &conditions(new));
-            assert_eq!(reasons(&news), *expected, "{old:?} -> {new:?}");
+            let events = of_repository(&conditions(old), &conditions(new));
+            assert_eq!(reasons(&events), *expected, "{old:?} -> {new:?}");
         }
     }
 
@@ -188,25 +193,25 @@ mod tests {
             ("Stalled", "True", "RenderFailed"),
         ]);
         let new = |old: (&[Condition], _), new: (&[Condition], _)| {
-            let news = of_addon(old, new);
-            reasons(&news)
+            let events = of_addon(old, new);
+            reasons(&events)
                 .iter()
                 .map(|(warns, reason)| (*warns, (*reason).to_owned()))
                 .collect::<Vec<_>>()
         };
-        let said = |warns, reason: &str| (warns, reason.to_owned());
+        let reported = |warns, reason: &str| (warns, reason.to_owned());
         assert_eq!(
             new((&[], None), (&done, Some("a"))),
-            [said(false, "Rendered"), said(false, "Available")]
+            [reported(false, "Rendered"), reported(false, "Available")]
         );
         assert!(new((&done, Some("a")), (&done, Some("a"))).is_empty());
         assert_eq!(
             new((&done, Some("a")), (&done, Some("b"))),
-            [said(false, "Rendered")]
+            [reported(false, "Rendered")]
         );
         assert_eq!(
             new((&done, Some("a")), (&bad, Some("a"))),
-            [said(true, "RenderFailed")]
+            [reported(true, "RenderFailed")]
         );
         assert!(new((&bad, Some("a")), (&bad, Some("a"))).is_empty());
         let under_way = conditions(&[

@@ -127,13 +127,13 @@ pub fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
 
 /// Adds the clock to an otherwise complete status. After a timeout, the first condition that is not True reports it,
 /// together with its own message.
-pub fn tell(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
+pub fn apply_timeout(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
     let list = status.conditions.get_or_insert_default();
     let clock = clock(facts, list);
     if let (Some(stage), Some(timeout)) = (clock.timed_out, facts.timeout) {
         let position = list.iter().position(|c| c.type_ == stage.as_str());
-        let said = position.and_then(|position| list.get(position));
-        let built = timed_out(facts, stage, timeout, said);
+        let reported = position.and_then(|position| list.get(position));
+        let built = timed_out(facts, stage, timeout, reported);
         match position.and_then(|position| list.get_mut(position)) {
             Some(place) => *place = built,
             None => list.push(built),
@@ -142,6 +142,12 @@ pub fn tell(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
     status.processing_since = clock.since.map(Time);
     status.processing_digest = clock.digest;
     clock.wake
+}
+
+/// The former name of [`apply_timeout`].
+#[deprecated(note = "use `apply_timeout`")]
+pub fn tell(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
+    apply_timeout(status, facts)
 }
 
 /// The clock in a written status.
@@ -190,16 +196,16 @@ fn timed_out(
     facts: &Facts<'_>,
     stage: Stage,
     timeout: SignedDuration,
-    said: Option<&Condition>,
+    reported: Option<&Condition>,
 ) -> Condition {
-    let said_text = said.map_or("nothing was reported", |said| &said.message);
+    let reported_text = reported.map_or("nothing was reported", |reported| &reported.message);
     let message = format!(
-        "Not ready within {} (the placement's spec.strategy.timeout): {said_text}",
+        "Not ready within {} (the placement's spec.strategy.timeout): {reported_text}",
         duration::show(timeout)
     );
     let is_false = |condition: &&Condition| conditions::status(condition) == Status::False;
     // The condition may have been False for another reason before.
-    let before = said.filter(is_false).or_else(|| {
+    let before = reported.filter(is_false).or_else(|| {
         let list = facts.previous.conditions.as_deref().unwrap_or_default();
         conditions::find(list, stage.as_str())
     });

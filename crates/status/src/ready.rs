@@ -145,7 +145,7 @@ pub fn left(binding: &Binding) -> Left {
         _ if find(Stage::Applied).is_some_and(|c| is_failure(Stage::Applied, c)) => {
             Left::Unavailable
         }
-        Some(available) if says_available(available) && is_next(available) => Left::Available,
+        Some(available) if reports_available(available) && is_next(available) => Left::Available,
         Some(_) => Left::Unavailable,
         None if find(Stage::Applied).is_some() => Left::Unavailable,
         None if find(Stage::WorkSynchronized).is_some_and(is_true)
@@ -162,10 +162,10 @@ pub fn left(binding: &Binding) -> Left {
 fn was_available(binding: &Binding) -> bool {
     let conditions = binding.status.as_ref().and_then(|s| s.conditions.as_ref());
     let available = conditions.and_then(|list| conditions::find(list, Stage::Available.as_str()));
-    available.is_some_and(says_available)
+    available.is_some_and(reports_available)
 }
 
-fn says_available(available: &Condition) -> bool {
+fn reports_available(available: &Condition) -> bool {
     is_true(available)
         || is_unknown(available, BindingReason::OverriddenFailed)
         || is_unknown(available, BindingReason::SyncWorkFailed)

@@ -30,66 +30,71 @@ const CLUSTERS: usize = NAMED;
 pub fn of_run(old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) -> Vec<Transition> {
     let empty = UpdateRunStatus::default();
     let old = old.unwrap_or(&empty);
-    let mut news = run(old, new);
+    let mut events = run(old, new);
     let stages = old.stages_status.iter().flatten();
     let back = old.rollback_status.iter().flatten();
     let before: Vec<&StageStatus> = stages.chain(&old.deletion_stage_status).collect();
     let before_back: Vec<&StageStatus> = back.collect();
     let stages = new.stages_status.iter().flatten();
     for stage in stages.chain(&new.deletion_stage_status) {
-        news.extend(of_stage(&before, stage));
+        events.extend(of_stage(&before, stage));
     }
     for stage in new.rollback_status.iter().flatten() {
-        news.extend(of_stage(&before_back, stage));
+        events.extend(of_stage(&before_back, stage));
     }
-    news
+    events
 }
 
 fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
     let (before, after) = (&old.conditions, &new.conditions);
-    let mut news = Vec::new();
-    if let Some(told) = changed(before, after, RunCondition::Initialized)
-        && status(told) != Status::Unknown
+    let mut events = Vec::new();
+    if let Some(condition) = changed(before, after, RunCondition::Initialized)
+        && status(condition) != Status::Unknown
     {
-        news.push(tell(
-            told,
-            status(told) == Status::False,
+        events.push(to_event(
+            condition,
+            status(condition) == Status::False,
             "Initialize",
             None,
         ));
     }
-    if let Some(told) = get(after, RunCondition::Progressing)
-        && get(before, RunCondition::Progressing).is_none_or(|was| was.reason != told.reason)
+    if let Some(condition) = get(after, RunCondition::Progressing)
+        && get(before, RunCondition::Progressing).is_none_or(|was| was.reason != condition.reason)
         && get(after, RunCondition::Succeeded).is_none()
     {
-        let is_stuck = told.reason == RunReason::UpdateRunStuck.as_str();
-        news.push(tell(told, is_stuck, "Update", None));
+        let is_stuck = condition.reason == RunReason::UpdateRunStuck.as_str();
+        events.push(to_event(condition, is_stuck, "Update", None));
     }
     for (type_, action) in [
         (RunCondition::Superseded, "Update"),
         (RunCondition::RolledBack, "RollBack"),
         (RunCondition::Succeeded, "Update"),
     ] {
-        if let Some(told) = changed(before, after, type_) {
-            let is_good = status(told) == Status::True && type_ != RunCondition::Superseded;
-            news.push(tell(told, !is_good, action, None));
+        if let Some(condition) = changed(before, after, type_) {
+            let is_good = status(condition) == Status::True && type_ != RunCondition::Superseded;
+            events.push(to_event(condition, !is_good, action, None));
         }
     }
-    news
+    events
 }
 
 fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
     let empty = StageStatus::default();
     let old = before.iter().find(|old| old.stage_name == stage.stage_name);
     let old = old.copied().unwrap_or(&empty);
-    let mut news = Vec::new();
-    if let Some(told) = changed(&old.conditions, &stage.conditions, RunCondition::Succeeded) {
-        let mut told = tell(told, status(told) == Status::False, "Update", None);
-        told.note = match told.note.is_empty() {
+    let mut events = Vec::new();
+    if let Some(condition) = changed(&old.conditions, &stage.conditions, RunCondition::Succeeded) {
+        let mut event = to_event(
+            condition,
+            status(condition) == Status::False,
+            "Update",
+            None,
+        );
+        event.note = match event.note.is_empty() {
             true => format!("Stage {} has finished", stage.stage_name),
-            false => format!("Stage {}: {}", stage.stage_name, told.note),
+            false => format!("Stage {}: {}", stage.stage_name, event.note),
         };
-        news.push(told);
+        events.push(event);
     }
     let tasks = |stage: &StageStatus| {
         let before = stage.before_stage_task_status.iter().flatten();
@@ -99,14 +104,14 @@ fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
     for (at, task) in tasks(stage).iter().enumerate() {
         let was = tasks(old).get(at).and_then(|task| task.conditions.clone());
         let approved = RunCondition::ApprovalRequestApproved;
-        if let Some(told) = changed(&was, &task.conditions, approved) {
-            let mut told = tell(told, false, "Approve", None);
-            told.note = format!("Stage {}: {}", stage.stage_name, told.note);
-            news.push(told);
+        if let Some(condition) = changed(&was, &task.conditions, approved) {
+            let mut event = to_event(condition, false, "Approve", None);
+            event.note = format!("Stage {}: {}", stage.stage_name, event.note);
+            events.push(event);
         }
     }
-    news.extend(of_clusters(old, stage));
-    news
+    events.extend(of_clusters(old, stage));
+    events
 }
 
 fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
@@ -116,19 +121,19 @@ fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
         .map(|cluster| (cluster.cluster_name.as_str(), cluster))
         .collect();
     let none = None;
-    let mut news = Vec::new();
+    let mut events = Vec::new();
     for cluster in &stage.clusters {
         let name = cluster.cluster_name.as_str();
         let was = before.get(name).map_or(&none, |old| &old.conditions);
         let failed = changed(was, &cluster.conditions, RunCondition::Succeeded)
-            .filter(|told| status(told) == Status::False);
+            .filter(|condition| status(condition) == Status::False);
         let skipped = changed(was, &cluster.conditions, RunCondition::Skipped);
-        if let Some(told) = failed.or(skipped) {
-            news.push(tell(told, failed.is_some(), "Update", Some(name)));
+        if let Some(condition) = failed.or(skipped) {
+            events.push(to_event(condition, failed.is_some(), "Update", Some(name)));
         }
     }
-    news.truncate(CLUSTERS);
-    news
+    events.truncate(CLUSTERS);
+    events
 }
 
 fn get(list: &Option<Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
@@ -146,17 +151,17 @@ fn changed<'a>(
     (was != Some(status(now))).then_some(now)
 }
 
-fn tell(
-    told: &Condition,
+fn to_event(
+    condition: &Condition,
     is_warning: bool,
     action: &'static str,
     cluster: Option<&str>,
 ) -> Transition {
     Transition {
         is_warning,
-        reason: told.reason.clone(),
+        reason: condition.reason.clone(),
         action,
-        note: told.message.clone(),
+        note: condition.message.clone(),
         cluster: cluster.map(str::to_owned),
         index: String::new(),
     }

@@ -81,15 +81,15 @@ pub fn of_placement(
 ) -> Vec<Transition> {
     let empty = PlacementStatus::default();
     let old = old.unwrap_or(&empty);
-    let mut news = Vec::new();
-    news.extend(scheduled(scope, old, new));
-    news.extend(rollout_started(scope, old, new));
-    news.extend(clusters(old, new));
-    news.extend(leftovers(old, new));
-    news.extend(complete(scope, old, new));
-    news.extend(deletion(scope, old, new));
-    news.extend(held(scope, old, new));
-    news
+    let mut events = Vec::new();
+    events.extend(scheduled(scope, old, new));
+    events.extend(rollout_started(scope, old, new));
+    events.extend(clusters(old, new));
+    events.extend(leftovers(old, new));
+    events.extend(complete(scope, old, new));
+    events.extend(deletion(scope, old, new));
+    events.extend(held(scope, old, new));
+    events
 }
 
 /// The events after a change of a member cluster. Without an old status, all current states are new.
@@ -103,7 +103,7 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
         let was = find(before, type_).map(status);
         (was != Some(status(condition))).then_some((was, status(condition), condition))
     };
-    let mut news = Vec::new();
+    let mut events = Vec::new();
     for (type_, action) in [
         ("CredentialsValid", "Authenticate"),
         ("Joined", "Join"),
@@ -121,12 +121,17 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
             (Some(Status::False), Status::True) => (false, action),
             _ => continue,
         };
-        news.push(told(condition, is_warning, action, ""));
+        events.push(to_event(condition, is_warning, action, ""));
     }
-    news
+    events
 }
 
-fn told(condition: &Condition, is_warning: bool, action: &'static str, index: &str) -> Transition {
+fn to_event(
+    condition: &Condition,
+    is_warning: bool,
+    action: &'static str,
+    index: &str,
+) -> Transition {
     Transition {
         is_warning,
         reason: condition.reason.clone(),
@@ -157,8 +162,8 @@ fn scheduled(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Opti
     let condition = find(list(new), placement_scheduled(scope))?;
     match (was, status(condition)) {
         (Some(Status::False), Status::False) => None,
-        (_, Status::False) => Some(told(condition, true, "Schedule", "")),
-        (Some(Status::False), Status::True) => Some(told(condition, false, "Schedule", "")),
+        (_, Status::False) => Some(to_event(condition, true, "Schedule", "")),
+        (Some(Status::False), Status::True) => Some(to_event(condition, false, "Schedule", "")),
         _ => None,
     }
 }
@@ -205,7 +210,7 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
         let note = format!("{what}: resource snapshot {is}, on {number} cluster(s)");
         Some(Transition {
             note,
-            ..told(condition, false, "RollOut", is)
+            ..to_event(condition, false, "RollOut", is)
         })
     })
 }
@@ -213,15 +218,15 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
 fn deletion(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
     let condition = find(list(new), placement_deleting(scope))?;
     let was = find(list(old), placement_deleting(scope)).map(|condition| condition.reason.as_str());
-    let news = condition.reason != DELETION_IN_PROGRESS && was != Some(&condition.reason);
-    news.then(|| told(condition, true, "Delete", ""))
+    let is_new = condition.reason != DELETION_IN_PROGRESS && was != Some(&condition.reason);
+    is_new.then(|| to_event(condition, true, "Delete", ""))
 }
 
 fn held(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
     let type_ = placement_deletion_held(scope);
     let condition = find(list(new), type_)?;
     let is_new = find(list(old), type_).is_none();
-    is_new.then(|| told(condition, true, "Delete", ""))
+    is_new.then(|| to_event(condition, true, "Delete", ""))
 }
 
 fn entries(status: &PlacementStatus) -> impl Iterator<Item = (&str, &PerClusterPlacementStatus)> {
@@ -249,30 +254,30 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
             of_stage.insert(cluster, (entry, condition));
         }
     }
-    let mut news = Vec::new();
+    let mut events = Vec::new();
     for (stage, clusters) in failures {
         for (cluster, (entry, condition)) in clusters.iter().take(NAMED) {
             let index = entry.observed_resource_index.as_deref().unwrap_or_default();
-            news.push(Transition {
+            events.push(Transition {
                 note: format!(
                     "{stage} is False on cluster {cluster}: {}",
                     condition.message
                 ),
                 cluster: Some((*cluster).to_owned()),
-                ..told(condition, true, action(stage), index)
+                ..to_event(condition, true, action(stage), index)
             });
         }
         if let (Some(more), Some((_, condition))) = (
             clusters.len().checked_sub(NAMED).filter(|more| *more > 0),
             clusters.values().next(),
         ) {
-            news.push(Transition {
+            events.push(Transition {
                 note: format!("{stage} is False on {more} more cluster(s)"),
-                ..told(condition, true, action(stage), index(new))
+                ..to_event(condition, true, action(stage), index(new))
             });
         }
     }
-    news
+    events
 }
 
 /// Objects that are newly stuck, for the first such cluster.

@@ -8,7 +8,9 @@ use windlass_api::conditions::Stage::{self, Applied, Available, DiffReported, Wo
 use windlass_api::member::MemberCluster;
 use windlass_api::{Condition, Time};
 use windlass_status::Digest;
-use windlass_status::processing::{Contact, Facts, Wake, has_timed_out, reachable_since, tell};
+use windlass_status::processing::{
+    Contact, Facts, Wake, apply_timeout, has_timed_out, reachable_since,
+};
 
 const LIMIT: SignedDuration = SignedDuration::from_secs(100);
 
@@ -291,7 +293,7 @@ fn the_clock() {
             now: at(row.now),
         };
         let mut told = row.new.clone();
-        let wake = tell(&mut told, &facts);
+        let wake = apply_timeout(&mut told, &facts);
         let since = told.processing_since.as_ref().map(|since| since.0);
         assert_eq!(since, row.since.map(at), "{}", row.about);
         let of = told.processing_digest.as_deref();
@@ -305,7 +307,7 @@ fn the_clock() {
             previous: &told,
             ..facts
         };
-        assert_eq!(tell(&mut again, &next), row.wake, "{}", row.about);
+        assert_eq!(apply_timeout(&mut again, &next), row.wake, "{}", row.about);
         assert_eq!(again, told, "{}", row.about);
     }
 }
@@ -364,7 +366,7 @@ fn the_first_condition_that_is_not_true_says_so() {
             generation: Some(7),
             now: at(1100),
         };
-        tell(&mut new, &facts);
+        apply_timeout(&mut new, &facts);
         let list = new.conditions.unwrap();
         assert_eq!(list.len(), count);
         let told = list.last().unwrap();
@@ -439,7 +441,7 @@ proptest! {
                 now: at(now),
             };
             let mut new = if truth.open_since.is_some() { waiting(now) } else { ready() };
-            let wake = tell(&mut new, &facts);
+            let wake = apply_timeout(&mut new, &facts);
             let was_late = has_timed_out(&status);
             let is_late = has_timed_out(&new);
             let span = LIMIT.as_secs();

@@ -89,14 +89,14 @@ fn unreached(kubeconfig: &Files, error: &ApiError) -> Failure {
         .ok()
         .and_then(|read| server(&read))
         .unwrap_or_else(|| "its server".to_owned());
-    words(
+    api_failure(
         &format!("connecting to the hub at {server} ({kubeconfig})"),
         error,
     )
 }
 
-/// What failed, and the server's words for why.
-pub fn words(doing: &str, error: &ApiError) -> Failure {
+/// An error that names the failed action and includes the server's message.
+pub fn api_failure(doing: &str, error: &ApiError) -> Failure {
     let hint = match error {
         ApiError::Unauthorized(_) => "; the server rejected the kubeconfig's credentials",
         _ => "",
@@ -141,8 +141,8 @@ pub fn annotate<K: ResourceExt>(object: &mut K, key: &str, value: &str) -> bool 
         != Some(value)
 }
 
-/// A line about what goes on. Nobody listening is no reason to stop half-way.
-pub fn say(line: &str) {
+/// Prints a progress line. A closed output does not stop the command.
+pub fn print_line(line: &str) {
     drop(writeln!(std::io::stdout(), "{line}"));
 }
 
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn refused_credentials_are_called_that() {
-        let text = words(
+        let text = api_failure(
             "asking the hub",
             &ApiError::Unauthorized("Unauthorized".into()),
         )

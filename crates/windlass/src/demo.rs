@@ -15,19 +15,19 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_cluster::kubeconfig::Files;
-use windlass_cluster::signals::told_to_end;
+use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_status::conditions::is_true;
 
 use self::scene::Scene;
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::log::{self, LogFormat};
 use crate::{hub, join, status};
 
 /// Users go on with `kubectl apply --server-side`, and own what the demo has applied.
 const FIELD_MANAGER: &str = "kubectl";
 /// How long any step may take, on a slow machine.
-const PATIENCE: Duration = Duration::from_secs(300);
+const STEP_TIMEOUT: Duration = Duration::from_secs(300);
 /// Clusters that join at once.
 const AT_ONCE: usize = 16;
 
@@ -85,19 +85,19 @@ fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
 
 /// A heading.
 fn head(text: &str) {
-    say(&format!("\n== {text}"));
+    print_line(&format!("\n== {text}"));
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     log::start(LogFormat::Text, "error")?;
-    let end = told_to_end()?;
+    let end = shutdown_signal()?;
     let folder = folder(args.dir)?;
     let shown = async {
         head(&format!(
             "Starting a hub and {} simulated clusters in this process",
             args.clusters
         ));
-        say("API servers and workloads are simulated; the hub is the real one.");
+        print_line("API servers and workloads are simulated; the hub is the real one.");
         allow_many_connections();
         let scene = Scene::start(&folder.path, args.clusters).await?;
         let mut hub = run_hub(&scene.kubeconfig("hub"))?;
@@ -109,7 +109,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         if args.once {
             return Ok(());
         }
-        say("\nPress Ctrl-C to stop the demo.");
+        print_line("\nPress Ctrl-C to stop the demo.");
         hub.await?
     };
     tokio::select! {
@@ -139,15 +139,15 @@ async fn show(scene: &Scene, clusters: u16) -> Result<(), Failure> {
     head("Joining the clusters");
     join_all(scene).await?;
     joined(&client, clusters.into()).await?;
-    say(&format!("{clusters} clusters have joined."));
+    print_line(&format!("{clusters} clusters have joined."));
 
     head("Placing an app: a Namespace with a ConfigMap, a Deployment and a Service");
     scene::place(&writer, "example/web:1").await?;
-    status::follow(&client, "web", PATIENCE).await?;
+    status::follow(&client, "web", STEP_TIMEOUT).await?;
 
     head("A change rolls through, a fifth of the clusters at a time");
     scene::place(&writer, "example/web:2").await?;
-    status::follow(&client, "web", PATIENCE).await?;
+    status::follow(&client, "web", STEP_TIMEOUT).await?;
 
     let broken = scene.break_image("example/web:3");
     let who = match broken.as_slice() {
@@ -161,12 +161,12 @@ async fn show(scene: &Scene, clusters: u16) -> Result<(), Failure> {
     stopped(&client, &broken).await?;
     status::show(&client, "web").await?;
 
-    look_around(scene);
+    suggest_commands(scene);
     Ok(())
 }
 
 /// Commands to try.
-fn look_around(scene: &Scene) {
+fn suggest_commands(scene: &Scene) {
     let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
     let (windlass, hub) = (itself.display(), scene.kubeconfig("hub"));
     head("Look around (another terminal)");
@@ -187,7 +187,7 @@ fn look_around(scene: &Scene) {
             "",
         ),
     ] {
-        say(&format!("  {command}{note}"));
+        print_line(&format!("  {command}{note}"));
     }
 }
 
@@ -233,13 +233,13 @@ async fn join_all(scene: &Scene) -> Result<(), Failure> {
 /// Waits until a look finds what it looks for.
 async fn until<F: Future<Output = Result<bool, ApiError>>>(
     what: &str,
-    look: impl Fn() -> F,
+    check: impl Fn() -> F,
 ) -> Result<(), Failure> {
-    let deadline = clock::monotonic() + PATIENCE;
+    let deadline = clock::monotonic() + STEP_TIMEOUT;
     loop {
-        match look().await {
+        match check().await {
             Ok(true) => return Ok(()),
-            Err(error) if clock::monotonic() > deadline => return Err(words(what, &error)),
+            Err(error) if clock::monotonic() > deadline => return Err(api_failure(what, &error)),
             _ if clock::monotonic() > deadline => {
                 return Err(format!("{what} takes too long").into());
             }

@@ -25,7 +25,7 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 
 use self::survey::{Item, Stays, Survey};
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::follow;
 use crate::table::line;
 
@@ -105,12 +105,12 @@ async fn cordon(hub: &Writer, name: &str) -> Result<(), Failure> {
     };
     let cluster = cli::change(hub, None, name, mark)
         .await
-        .map_err(|error| words("tainting the MemberCluster", &error))?;
+        .map_err(|error| api_failure("tainting the MemberCluster", &error))?;
     let cluster = cluster.ok_or_else(|| format!("{name} is not in the fleet"))?;
     if cluster.metadata.deletion_timestamp.is_some() {
         return Err(format!("{name} is leaving the fleet, so it can't be drained").into());
     }
-    say(&format!(
+    print_line(&format!(
         "{name} is cordoned: nothing new is placed there (taint {}={}:NoSchedule)",
         labels::CORDON_KEY,
         labels::CORDON_VALUE
@@ -177,13 +177,13 @@ impl Drain {
                 break;
             }
         }
-        self.farewell(evicted.len(), &stays)
+        self.print_summary(evicted.len(), &stays)
     }
 
     async fn survey(&self) -> Result<Survey, Failure> {
         let taint = taint();
-        let look = || survey::look(&self.hub, &self.cluster, &taint);
-        self.insist("listing what is placed on the cluster", look)
+        let inspect = || survey::inspect(&self.hub, &self.cluster, &taint);
+        self.insist("listing what is placed on the cluster", inspect)
             .await
     }
 
@@ -196,7 +196,7 @@ impl Drain {
         let passes = |error: &ApiError| matches!(error, ApiError::Transient { .. });
         let done = follow::retry(self.until, PERIOD, passes, act);
         match tokio::time::timeout_at(self.until, done).await {
-            Ok(done) => done.map_err(|error| words(doing, &error)),
+            Ok(done) => done.map_err(|error| api_failure(doing, &error)),
             Err(_) => {
                 let limit = self.args.timeout.as_secs();
                 Err(format!("{doing} took longer than {limit} s").into())
@@ -208,7 +208,7 @@ impl Drain {
     async fn evict(&self, items: &[Item]) -> Result<Vec<Stays>, Failure> {
         for item in items.iter().filter(|item| item.evict) {
             if item.tolerates {
-                say(&format!(
+                print_line(&format!(
                     "{}: tolerates the taint, so it may return to {}",
                     item.placement, self.cluster
                 ));
@@ -219,7 +219,7 @@ impl Drain {
         let mut reported: BTreeMap<&str, Step> = BTreeMap::new();
         let mut pause = PERIOD;
         loop {
-            let mut is_news = false;
+            let mut has_changed = false;
             for item in items {
                 if matches!(
                     reported.get(item.placement.as_str()),
@@ -231,15 +231,15 @@ impl Drain {
                     Ok(step) => step,
                     // The hub's API server may be away for a moment.
                     Err(error) if error.is_outage() => continue,
-                    Err(error) => return Err(words("reading a binding", &error)),
+                    Err(error) => return Err(api_failure("reading a binding", &error)),
                 };
                 if reported.get(item.placement.as_str()) != Some(&step) {
                     // That it has only just been asked is no news.
                     if step != Step::Asked {
-                        say(&format!("{}: {}", item.placement, in_words(&step)));
+                        print_line(&format!("{}: {}", item.placement, describe(&step)));
                     }
                     reported.insert(&item.placement, step);
-                    is_news = true;
+                    has_changed = true;
                 }
             }
             let over = |item: &&Item| {
@@ -255,7 +255,7 @@ impl Drain {
             if clock::monotonic() >= self.until {
                 return Err(self.out_of_time(&left, &reported));
             }
-            pause = if is_news {
+            pause = if has_changed {
                 PERIOD
             } else {
                 (pause * 2).min(LONGEST_PERIOD)
@@ -317,7 +317,7 @@ impl Drain {
         let Some(live) = self.live(item).await? else {
             return Ok(Step::Gone);
         };
-        let goes = Ok(Step::Goes(trouble(&live).map(str::to_owned)));
+        let goes = Ok(Step::Goes(problem(&live).map(str::to_owned)));
         match eviction.as_deref() {
             _ if !item.evict => goes,
             Some(eviction) if !has_failed(eviction) => goes,
@@ -344,7 +344,7 @@ impl Drain {
         );
         for item in left {
             let step = reported.get(item.placement.as_str());
-            let why = step.map_or_else(|| "not checked yet".to_owned(), in_words);
+            let why = step.map_or_else(|| "not checked yet".to_owned(), describe);
             text.push_str(&format!("\n  {}: {why}", item.placement));
         }
         text.push_str(&format!(
@@ -355,11 +355,11 @@ impl Drain {
         text.into()
     }
 
-    fn farewell(&self, evicted: usize, stays: &[Stays]) -> Result<(), Failure> {
+    fn print_summary(&self, evicted: usize, stays: &[Stays]) -> Result<(), Failure> {
         let cluster = &self.cluster;
-        let matters = |stays: &&Stays| !stays.is_ignored(&self.args);
+        let is_relevant = |stays: &&Stays| !stays.is_ignored(&self.args);
         if stays.is_empty() {
-            say(&format!(
+            print_line(&format!(
                 "{cluster} is drained: {evicted} placement(s) evicted, nothing is left. To use it again: windlass \
                  uncordon {cluster}"
             ));
@@ -367,12 +367,12 @@ impl Drain {
         }
         let mut text = format!("{evicted} placement(s) evicted from {cluster}; still there:");
         for stays in stays {
-            text.push_str(&format!("\n  {}", stays.in_words(cluster)));
+            text.push_str(&format!("\n  {}", stays.describe(cluster)));
         }
-        if stays.iter().any(|stays| matters(&stays)) {
+        if stays.iter().any(|stays| is_relevant(&stays)) {
             return Err(text.into());
         }
-        say(&text);
+        print_line(&text);
         Ok(())
     }
 }
@@ -417,18 +417,18 @@ fn message(eviction: &Eviction) -> String {
         .unwrap_or_default()
 }
 
-fn trouble(binding: &Binding) -> Option<&str> {
+fn problem(binding: &Binding) -> Option<&str> {
     let conditions = binding.status.as_ref()?.conditions.as_deref()?;
     let synchronized = find(conditions, Stage::WorkSynchronized.as_str())?;
     (synchronized.status == "False").then_some(synchronized.message.as_str())
 }
 
-fn in_words(step: &Step) -> String {
+fn describe(step: &Step) -> String {
     line(&match step {
         Step::Asked => "the hub has not processed its eviction yet; is the hub running?".to_owned(),
         Step::Waits(why) => format!("waiting: {why}"),
         Step::Goes(None) => "evicted, and is being deleted".to_owned(),
-        Step::Goes(Some(trouble)) => format!("evicted; {trouble}"),
+        Step::Goes(Some(problem)) => format!("evicted; {problem}"),
         Step::Gone => "gone".to_owned(),
         Step::Failed(why) => format!("not evicted: {why}"),
     })

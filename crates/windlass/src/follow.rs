@@ -1,4 +1,4 @@
-//! Following something until it is done: by a watch, or by one look after another.
+//! Follows an operation until it is done, with a watch or by polling.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use tokio::sync::watch;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Cache, CacheOptions, Change, KindOf, clock};
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::screen::Screen;
 
 /// How often ages are redrawn on a terminal.
 const REDRAW: Duration = Duration::from_secs(1);
 /// How often to check whether the first answer is in.
-const LOOK: Duration = Duration::from_millis(25);
+const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 /// Watches the one object of that name.
 pub fn one<K>(
@@ -51,18 +51,20 @@ where
     while !cache.is_synced() {
         let is_late = clock::monotonic() >= until;
         match (cache.failure(), silence) {
-            (Some(error), _) if is_late || !error.is_outage() => return Err(words(doing, &error)),
+            (Some(error), _) if is_late || !error.is_outage() => {
+                return Err(api_failure(doing, &error));
+            }
             (None, Some(silence)) if is_late => {
                 return Err(format!("{doing} failed: {silence}").into());
             }
-            _ => clock::sleep(LOOK).await,
+            _ => clock::sleep(SYNC_POLL_INTERVAL).await,
         }
     }
     Ok(())
 }
 
-/// The result of one look at something that is shown.
-pub enum Look {
+/// The progress of the operation on the screen.
+pub enum Progress {
     /// It is not done.
     Open,
     /// It is done if nothing changes for so long.
@@ -71,21 +73,23 @@ pub enum Look {
     Over,
 }
 
-/// Has `look` show something after each change, and each second on a terminal, until it is done.
+/// Calls `check` to redraw after each change, and each second on a terminal, until the operation is done.
 pub async fn on_screen(
-    mut news: watch::Receiver<()>,
+    mut changes: watch::Receiver<()>,
     mut screen: Screen,
-    mut look: impl FnMut(&mut Screen) -> Result<Look, Failure>,
+    mut check: impl FnMut(&mut Screen) -> Result<Progress, Failure>,
 ) -> Result<(), Failure> {
     loop {
-        news.mark_unchanged();
-        let (pause, settles) = match look(&mut screen)? {
-            Look::Over => return Ok(()),
-            Look::Settles(pause) => (pause, true),
-            Look::Open if screen.is_terminal => (REDRAW, false),
-            Look::Open => (Duration::MAX, false),
+        changes.mark_unchanged();
+        let (pause, settles) = match check(&mut screen)? {
+            Progress::Over => return Ok(()),
+            Progress::Settles(pause) => (pause, true),
+            Progress::Open if screen.is_terminal => (REDRAW, false),
+            Progress::Open => (Duration::MAX, false),
         };
-        let is_quiet = tokio::time::timeout(pause, news.changed()).await.is_err();
+        let is_quiet = tokio::time::timeout(pause, changes.changed())
+            .await
+            .is_err();
         if is_quiet && settles {
             return Ok(());
         }
@@ -105,14 +109,14 @@ pub async fn within(
     result.unwrap_or_else(|_| Err(late(limit.as_secs()).into()))
 }
 
-/// Looks once per period until a look finds something. None if the time is up first.
+/// Calls `check` once per period until it returns a value. None if the time is up first.
 pub async fn poll<T>(
     until: Instant,
     period: Duration,
-    mut look: impl AsyncFnMut() -> Result<Option<T>, Failure>,
+    mut check: impl AsyncFnMut() -> Result<Option<T>, Failure>,
 ) -> Result<Option<T>, Failure> {
     loop {
-        let found = look().await?;
+        let found = check().await?;
         if found.is_some() || clock::monotonic() >= until {
             return Ok(found);
         }
@@ -144,10 +148,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_poll_ends_when_something_is_found_or_time_is_up() {
         let until = clock::monotonic() + Duration::from_secs(10);
-        let mut looks = 0;
+        let mut checks = 0;
         let found = poll(until, Duration::from_secs(4), async || {
-            looks += 1;
-            Ok((looks == 3).then_some(looks))
+            checks += 1;
+            Ok((checks == 3).then_some(checks))
         });
         assert_eq!(found.await.unwrap(), Some(3));
         let nothing = poll(until, Duration::from_secs(4), async || Ok(None::<()>));

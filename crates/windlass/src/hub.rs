@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::Rate;
-use windlass_cluster::signals::told_to_end;
+use windlass_cluster::signals::shutdown_signal;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
 use crate::cli::{self, Failure};
@@ -104,7 +104,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }
-    Ok(windlass_hub::run(options(args)?, told_to_end()?).await?)
+    Ok(windlass_hub::run(options(args)?, shutdown_signal()?).await?)
 }
 
 /// How a hub with such flags runs.

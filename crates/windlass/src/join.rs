@@ -19,16 +19,16 @@ use windlass_cluster::{ApiError, Writer, clock, files, parse_stored_kubeconfig};
 use windlass_member::{credentials, install};
 
 use self::claim::{Joining, Verbosity};
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::endpoint;
 use crate::follow;
 
 /// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-join";
 /// How long a member's API server may take until something new works there.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// How often one looks whether an earlier cluster has left.
-const LOOK: Duration = Duration::from_millis(500);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often to check whether an earlier cluster has left.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -85,7 +85,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let uid = give_credentials(&hub, name, &args.member_kubeconfig, &args.rights, joining).await?;
     create_cluster(&hub, &args, &uid).await?;
     if !args.quiet {
-        say(&format!(
+        print_line(&format!(
             "hub: MemberCluster {name} is in place; watch it with: kubectl get cluster {name}"
         ));
     }
@@ -97,7 +97,7 @@ async fn refuse_pull(hub: &Writer, name: &str) -> Result<(), Failure> {
     let cluster: Option<MemberCluster> = hub
         .get(None, name)
         .await
-        .map_err(|error| words("reading the MemberCluster", &error))?;
+        .map_err(|error| api_failure("reading the MemberCluster", &error))?;
     let is_pull = |cluster: MemberCluster| {
         cluster
             .annotations()
@@ -133,13 +133,13 @@ pub async fn give_credentials(
 
     if joining.verbosity == Verbosity::Rights {
         let rules = yaml_serde::to_string(&rules)?;
-        say(&format!(
+        print_line(&format!(
             "{name}: rights of the hub on this cluster:\n{}",
             rules.trim_end()
         ));
     }
     install_on_member(hub, &member, &rules, &mut joining).await?;
-    joining.say(&format!(
+    joining.print_line(&format!(
         "{name}: the CRD AppliedWork and ServiceAccount {}/{} are in place",
         names::HUB_NAMESPACE,
         install::SERVICE_ACCOUNT
@@ -147,7 +147,7 @@ pub async fn give_credentials(
     let now = clock::now();
     let mut token = credentials::request_token(member.client(), now)
         .await
-        .map_err(|error| words("requesting a token from the member", &error))?;
+        .map_err(|error| api_failure("requesting a token from the member", &error))?;
     let lasting = match credentials::is_lasting(&token, now) {
         true => None,
         false => lasting_token(&member).await,
@@ -163,7 +163,7 @@ pub async fn give_credentials(
         "valid as long as its ServiceAccount exists".clone_into(&mut valid);
     }
     store(hub, secret).await?;
-    joining.say(&format!(
+    joining.print_line(&format!(
         "hub: its credentials, {valid}, are in Secret {}/{}",
         names::HUB_NAMESPACE,
         names::credentials_secret(name)
@@ -242,7 +242,7 @@ async fn identity(member: &Writer) -> Result<String, Failure> {
     let namespace: Option<Namespace> = member
         .get(None, "kube-system")
         .await
-        .map_err(|error| words("reading the member's namespace kube-system", &error))?;
+        .map_err(|error| api_failure("reading the member's namespace kube-system", &error))?;
     namespace
         .and_then(|namespace| namespace.metadata.uid)
         .ok_or_else(|| "the member has no namespace kube-system".into())
@@ -254,7 +254,7 @@ async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), F
     let list = clusters.list_metadata(&ListParams::default()).await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the MemberClusters", &error))?;
+        .map_err(|error| api_failure("reading the MemberClusters", &error))?;
     let known = |cluster: &&PartialObjectMeta<MemberCluster>| {
         let annotation = cluster.annotations().get(labels::CLUSTER_UID);
         annotation.is_some_and(|known| known == uid) && cluster.name_any() != name
@@ -273,16 +273,16 @@ async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), F
 async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<(), Failure> {
     let until = clock::monotonic() + timeout;
     let mut reported = false;
-    let left = follow::poll(until, LOOK, async || {
+    let left = follow::poll(until, POLL_INTERVAL, async || {
         let cluster: Option<MemberCluster> = hub
             .get(None, name)
             .await
-            .map_err(|error| words("reading the MemberCluster", &error))?;
+            .map_err(|error| api_failure("reading the MemberCluster", &error))?;
         if cluster.is_none_or(|cluster| cluster.metadata.deletion_timestamp.is_none()) {
             return Ok(Some(()));
         }
         if !reported {
-            say(&format!(
+            print_line(&format!(
                 "{name} is still leaving; waiting until it has left"
             ));
             reported = true;
@@ -301,12 +301,14 @@ async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<
 
 /// Waits while another hub gives the cluster up. Fails when it keeps it.
 async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
-    let until = clock::monotonic() + PATIENCE;
+    let until = clock::monotonic() + READY_TIMEOUT;
     let passes = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
-    let checked = follow::retry(until, LOOK, passes, async || joining.check(member).await);
+    let checked = follow::retry(until, POLL_INTERVAL, passes, async || {
+        joining.check(member).await
+    });
     checked.await.map_err(|error| match error {
         ApiError::Rejected(why) => why.into(),
-        error => words("checking which hub manages the cluster", &error),
+        error => api_failure("checking which hub manages the cluster", &error),
     })
 }
 
@@ -317,12 +319,12 @@ async fn install_on_member(
     rules: &Value,
     joining: &mut Joining,
 ) -> Result<(), Failure> {
-    let until = clock::monotonic() + PATIENCE;
+    let until = clock::monotonic() + READY_TIMEOUT;
     let role = loop {
         may_join(member, joining).await?;
         let gone = wait_for(|| earlier_rights_are_gone(member)).await;
         gone.map_err(|error| {
-            words(
+            api_failure(
                 "waiting for the deletion of the hub's earlier rights",
                 &error,
             )
@@ -333,13 +335,14 @@ async fn install_on_member(
             role = apply(member, object).await?.uid().unwrap_or_default();
         }
         let served = wait_for(|| served(member.client())).await;
-        served.map_err(|error| words("waiting for the member to serve AppliedWork", &error))?;
+        served
+            .map_err(|error| api_failure("waiting for the member to serve AppliedWork", &error))?;
         match joining.put(hub, member, &role).await {
             Ok(()) => break role,
             Err(error) if clock::monotonic() > until || !is_passing(&error) => {
-                return Err(words("claiming the cluster", &error));
+                return Err(api_failure("claiming the cluster", &error));
             }
-            Err(_) => clock::sleep(LOOK).await,
+            Err(_) => clock::sleep(POLL_INTERVAL).await,
         }
     };
     for object in install::dependents(&role) {
@@ -347,7 +350,7 @@ async fn install_on_member(
     }
     for object in install::guard(&role) {
         if let Err(why) = apply(member, object).await {
-            say(&format!(
+            print_line(&format!(
                 "warning: this cluster does not prevent users from deleting an AppliedWork and everything it owns: \
                  {why}"
             ));
@@ -367,7 +370,7 @@ async fn lasting_token(member: &Writer) -> Option<String> {
     match make_token(member).await {
         Ok(token) => Some(token),
         Err(error) => {
-            say(&format!(
+            print_line(&format!(
                 "warning: the member issues only short-lived tokens, and creating a permanent one failed: {error}; \
                  if the hub is down for longer than a token lasts, join the cluster again"
             ));
@@ -381,8 +384,8 @@ async fn make_token(member: &Writer) -> Result<String, Failure> {
     let account: Option<ServiceAccount> = member.get(namespace, install::SERVICE_ACCOUNT).await?;
     let account = account.ok_or("the hub's ServiceAccount no longer exists")?;
     apply(member, credentials::token_secret(&account)).await?;
-    let until = clock::monotonic() + PATIENCE;
-    let token = follow::poll(until, LOOK / 5, async || {
+    let until = clock::monotonic() + READY_TIMEOUT;
+    let token = follow::poll(until, POLL_INTERVAL / 5, async || {
         let secret: Option<Secret> = member.get(namespace, credentials::TOKEN_SECRET).await?;
         Ok(secret.as_ref().and_then(credentials::made_token))
     });
@@ -414,7 +417,7 @@ async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure>
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, &kind));
     let object: DynamicObject = serde_json::from_value(object)?;
     let applied = writer.apply_dyn(&resource, &object, true).await;
-    applied.map_err(|error| words(&format!("applying {kind} {name} to the member"), &error))
+    applied.map_err(|error| api_failure(&format!("applying {kind} {name} to the member"), &error))
 }
 
 /// Whether AppliedWork can be used with these credentials.
@@ -428,7 +431,7 @@ async fn served(member: &Client) -> Result<(), ApiError> {
 
 /// Tries until it works; rights and kinds take a moment to be known.
 async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
-    let until = clock::monotonic() + PATIENCE;
+    let until = clock::monotonic() + READY_TIMEOUT;
     follow::retry(until, Duration::from_millis(100), |_| true, attempt).await
 }
 
@@ -436,13 +439,13 @@ async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<
 async fn try_out(kubeconfig: &Value) -> Result<(), Failure> {
     let kubeconfig = parse_stored_kubeconfig(kubeconfig.to_string().as_bytes())?;
     if is_insecure(&kubeconfig) {
-        say(
+        print_line(
             "warning: the member's kubeconfig does not verify the server's certificate, so the hub won't either",
         );
     }
     let client = cli::client(kubeconfig).await?;
     let works = wait_for(|| served(&client)).await;
-    works.map_err(|error| words("testing the new credentials on the member", &error))
+    works.map_err(|error| api_failure("testing the new credentials on the member", &error))
 }
 
 async fn store(hub: &Writer, secret: Secret) -> Result<(), Failure> {
@@ -450,13 +453,13 @@ async fn store(hub: &Writer, secret: Secret) -> Result<(), Failure> {
     namespace.metadata.name = Some(names::HUB_NAMESPACE.to_owned());
     match hub.create(&namespace).await {
         Ok(_) | Err(ApiError::AlreadyExists(_)) => {}
-        Err(error) => return Err(words("creating the namespace on the hub", &error)),
+        Err(error) => return Err(api_failure("creating the namespace on the hub", &error)),
     }
     let result = match hub.create(&secret).await {
         Err(ApiError::AlreadyExists(_)) => renew(hub, &secret).await,
         other => other.map(drop),
     };
-    result.map_err(|error| words("storing the credentials on the hub", &error))
+    result.map_err(|error| api_failure("storing the credentials on the hub", &error))
 }
 
 /// New credentials in a Secret that is there; what others have added to it stays.
@@ -484,7 +487,7 @@ async fn create_cluster(hub: &Writer, args: &Args, uid: &str) -> Result<(), Fail
         }
         other => other.map(drop),
     };
-    result.map_err(|error| words("creating the MemberCluster", &error))
+    result.map_err(|error| api_failure("creating the MemberCluster", &error))
 }
 
 fn cluster(args: &Args, uid: &str) -> MemberCluster {

@@ -12,13 +12,13 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::{CLAIMED, RELEASED};
 
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::follow;
 
-/// How often one looks at what the hub has said.
+/// How often to check for new messages from the hub.
 const PERIOD: Duration = Duration::from_millis(250);
 /// How long the hub's API server may take to answer the watch.
-const LISTENING_LIMIT: Duration = Duration::from_secs(30);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -48,19 +48,19 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     };
     let cluster = cli::change(&hub, None, &args.name, marks)
         .await
-        .map_err(|e| words("updating the MemberCluster", &e))?;
+        .map_err(|e| api_failure("updating the MemberCluster", &e))?;
     let Some(cluster) = cluster else {
-        say(&format!("{} is not in the fleet", args.name));
+        print_line(&format!("{} is not in the fleet", args.name));
         return Ok(());
     };
-    let hears = Hears::start(&hub, &cluster).await?;
+    let watch = LeaveWatch::start(&hub, &cluster).await?;
     hub.delete(&cluster)
         .await
-        .map_err(|error| words("deleting the MemberCluster", &error))?;
-    let clean = hears.until_gone(&args.name, args.timeout).await?;
-    let found = hears.found();
+        .map_err(|error| api_failure("deleting the MemberCluster", &error))?;
+    let clean = watch.until_gone(&args.name, args.timeout).await?;
+    let found = watch.found();
     if found.is_elsewhere {
-        say(&format!(
+        print_line(&format!(
             "{} has left this hub; another hub manages it, and nothing was changed there",
             args.name
         ));
@@ -73,9 +73,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         )
         .into());
     }
-    say(&farewell(&args.name, args.purge, clean));
+    print_line(&summary(&args.name, args.purge, clean));
     if let Some((_, message)) = found.kept {
-        say(&format!("Checked on the cluster: {message}"));
+        print_line(&format!("Checked on the cluster: {message}"));
     }
     Ok(())
 }
@@ -108,79 +108,79 @@ impl Found {
     }
 }
 
-/// What the hub says about a cluster that leaves. A watch, for its last words are followed by the
-/// cluster's end at once.
-struct Hears {
+/// Collects the hub's messages about a leaving cluster. Polling would miss the last one, because the hub deletes
+/// the MemberCluster right after it.
+struct LeaveWatch {
     cache: Cache<MemberCluster>,
     key: ObjectKey,
     uid: Option<String>,
-    said: Arc<Mutex<Vec<(Leaving, String)>>>,
+    messages: Arc<Mutex<Vec<(Leaving, String)>>>,
     found: Arc<Mutex<Found>>,
 }
 
-impl Hears {
-    /// Listens; what is said from now on is heard.
+impl LeaveWatch {
+    /// Starts the watch. It records every message from now on.
     async fn start(hub: &Writer, cluster: &MemberCluster) -> Result<Self, Failure> {
-        let said = Arc::<Mutex<Vec<(Leaving, String)>>>::default();
+        let messages = Arc::<Mutex<Vec<(Leaving, String)>>>::default();
         let found = Arc::<Mutex<Found>>::default();
-        let (heard, seen, uid) = (Arc::clone(&said), Arc::clone(&found), cluster.uid());
+        let (recorded, seen, uid) = (Arc::clone(&messages), Arc::clone(&found), cluster.uid());
         let on_change = move |change: &Change<MemberCluster>| {
             let live = change.new.as_deref().filter(|live| live.uid() == uid);
             if let Some(live) = live {
                 *seen.lock() = Found::of(live);
             }
-            let mut said = heard.lock();
-            if let Some(words) = live.and_then(words_of_hub)
-                && said.last() != Some(&words)
+            let mut messages = recorded.lock();
+            if let Some(status) = live.and_then(leave_status)
+                && messages.last() != Some(&status)
             {
-                said.push(words);
+                messages.push(status);
             }
         };
         let name = cluster.name_any();
         let api = Api::all(hub.client().clone());
-        let hears = Self {
+        let watch = Self {
             cache: follow::one("leave", api, &name, on_change),
             key: ObjectKey::cluster(name),
             uid: cluster.uid(),
-            said,
+            messages,
             found,
         };
-        let until = clock::monotonic() + LISTENING_LIMIT;
-        follow::first_answer(&hears.cache, "watching the MemberCluster", until, None).await?;
-        Ok(hears)
+        let until = clock::monotonic() + WATCH_TIMEOUT;
+        follow::first_answer(&watch.cache, "watching the MemberCluster", until, None).await?;
+        Ok(watch)
     }
 
-    /// Waits until this cluster, not a later one of its name, is gone, and passes on what the hub says.
-    /// Tells whether nothing was left behind.
+    /// Prints the hub's messages until this cluster is gone. A later cluster of the same name does not count.
+    /// Returns whether nothing was left behind.
     async fn until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
         let until = clock::monotonic() + timeout;
         let (mut passed_on, mut gives_up) = (0, false);
         let left = follow::poll(until, PERIOD, async || {
             // In this order: once it is gone, everything was said.
             let gone = self.is_gone();
-            let said = self.said.lock().clone();
-            for (how, message) in &said[passed_on..] {
+            let messages = self.messages.lock().clone();
+            for (how, message) in &messages[passed_on..] {
                 // Of a cluster that is given up, one line is enough.
                 match how {
-                    Leaving::Left => say(message),
+                    Leaving::Left => print_line(message),
                     Leaving::LeftBehind if gives_up => {}
-                    Leaving::LeftBehind => say(&shortened(message)),
+                    Leaving::LeftBehind => print_line(&shortened(message)),
                 }
                 gives_up |= *how == Leaving::LeftBehind;
             }
-            passed_on = said.len();
+            passed_on = messages.len();
             if gone {
-                return Ok(Some(said.iter().all(|(how, _)| *how == Leaving::Left)));
+                return Ok(Some(messages.iter().all(|(how, _)| *how == Leaving::Left)));
             }
             // The hub's API server may be away for a moment; the deletion goes on without us.
             match self.cache.failure().filter(|error| !error.is_outage()) {
-                Some(error) => Err(words("watching the MemberCluster", &error)),
+                Some(error) => Err(api_failure("watching the MemberCluster", &error)),
                 None => Ok(None),
             }
         });
         left.await?.ok_or_else(|| {
-            let said = self.said.lock();
-            let last = said.last().map(|(_, message)| message.as_str());
+            let messages = self.messages.lock();
+            let last = messages.last().map(|(_, message)| message.as_str());
             still_there(name, timeout, last).into()
         })
     }
@@ -195,8 +195,8 @@ impl Hears {
     }
 }
 
-/// What the hub says about a leaving cluster; none before it has taken note.
-fn words_of_hub(cluster: &MemberCluster) -> Option<(Leaving, String)> {
+/// The state and message of a leaving cluster; none until the hub reports them.
+fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
     let joined = conditions
         .iter()
@@ -215,7 +215,7 @@ fn shortened(message: &str) -> String {
     }
 }
 
-fn farewell(name: &str, purge: bool, clean: bool) -> String {
+fn summary(name: &str, purge: bool, clean: bool) -> String {
     if !clean {
         return format!(
             "{name} has left, but what was placed there is left behind. If the cluster comes back, you can join it \
@@ -233,8 +233,8 @@ fn farewell(name: &str, purge: bool, clean: bool) -> String {
     format!("{name} has left; {placed}\nThe hub no longer has rights there")
 }
 
-fn still_there(name: &str, timeout: Duration, said: Option<&str>) -> String {
-    let why = said.unwrap_or("the hub has not started on it yet; is the hub running?");
+fn still_there(name: &str, timeout: Duration, last: Option<&str>) -> String {
+    let why = last.unwrap_or("the hub has not started on it yet; is the hub running?");
     format!(
         "{name} has not left within {} s: {why}\nThe hub keeps trying; to check again: windlass leave {name}. If the \
          cluster will not come back: windlass leave {name} --force",
@@ -263,8 +263,8 @@ mod tests {
             ("MemberClusterLeft", Leaving::Left),
             ("MemberClusterLeftBehind", Leaving::LeftBehind),
         ] {
-            let heard = words_of_hub(&cluster("Joined", "False", reason));
-            assert_eq!(heard, Some((how, "m".to_owned())), "{reason}");
+            let recorded = leave_status(&cluster("Joined", "False", reason));
+            assert_eq!(recorded, Some((how, "m".to_owned())), "{reason}");
         }
         for (type_, status, reason) in [
             ("Joined", "True", "MemberClusterJoined"),
@@ -272,12 +272,12 @@ mod tests {
             ("Healthy", "False", "MemberClusterLeft"),
         ] {
             assert_eq!(
-                words_of_hub(&cluster(type_, status, reason)),
+                leave_status(&cluster(type_, status, reason)),
                 None,
                 "{type_} {status} {reason}"
             );
         }
-        assert_eq!(words_of_hub(&MemberCluster::default()), None);
+        assert_eq!(leave_status(&MemberCluster::default()), None);
     }
 
     #[test]
@@ -293,14 +293,14 @@ mod tests {
 
     #[test]
     fn the_last_words_are_true() {
-        let text = farewell("a", false, true);
+        let text = summary("a", false, true);
         assert!(
             text.contains("keeps running") && text.contains("no longer has rights"),
             "{text}"
         );
-        assert!(farewell("a", true, true).contains("was deleted; what it took over stays"));
+        assert!(summary("a", true, true).contains("was deleted; what it took over stays"));
         for purge in [false, true] {
-            let text = farewell("a", purge, false);
+            let text = summary("a", purge, false);
             assert!(
                 text.contains("left behind") && text.contains("kubectl delete"),
                 "{text}"

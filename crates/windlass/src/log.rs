@@ -148,7 +148,7 @@ mod tests {
         }
     }
 
-    fn logged(level: &str, say: impl FnOnce()) -> Vec<Value> {
+    fn logged(level: &str, emit: impl FnOnce()) -> Vec<Value> {
         let lines = Lines::default();
         let writer = lines.clone();
         let log = tracing_subscriber::fmt()
@@ -157,7 +157,7 @@ mod tests {
             .json()
             .event_format(Flat)
             .finish();
-        tracing::subscriber::with_default(log, say);
+        tracing::subscriber::with_default(log, emit);
         let text = String::from_utf8(lines.0.lock().unwrap().clone()).unwrap();
         text.lines()
             .map(|line| serde_json::from_str(line).unwrap())
@@ -194,7 +194,7 @@ mod tests {
 
     #[test]
     fn carriers_are_silent_unless_they_are_asked_for() {
-        let say = || {
+        let emit = || {
             tracing::error!(target: "kube_client::client::builder", "failed with error");
             tracing::info!(target: "hyper::proto", "connected");
             tracing::info!(target: "windlass_hub", "ours");
@@ -207,7 +207,7 @@ mod tests {
             ("info,windlass_hub=debug", 3),
             ("warn,kube_client=error", 1),
         ] {
-            assert_eq!(logged(level, say).len(), expected, "{level}");
+            assert_eq!(logged(level, emit).len(), expected, "{level}");
         }
     }
 }

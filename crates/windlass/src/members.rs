@@ -17,7 +17,7 @@ use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::KUBECONFIG_KEY;
 use windlass_plan::cluster::is_push;
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 
 /// Objects per page of a list.
 const PAGE: u32 = 500;
@@ -45,7 +45,7 @@ impl Members {
     pub async fn of(hub: &Client) -> Result<Self, Failure> {
         let mut clusters = list::<MemberCluster>(&Api::all(hub.clone()), None)
             .await
-            .map_err(|error| words("reading the member clusters", &error))?;
+            .map_err(|error| api_failure("reading the member clusters", &error))?;
         clusters.sort_by_key(ResourceExt::name_any);
         Ok(Self {
             hub: hub.clone(),

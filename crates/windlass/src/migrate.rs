@@ -10,7 +10,7 @@ use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
 use windlass_cluster::{Writer, clock};
 
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::follow;
 use crate::join::{self, claim::Joining};
 
@@ -104,7 +104,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         return Err(format!("{name} is leaving the fleet").into());
     }
     if Mode::of(&cluster) == args.to && !is_migrating(&cluster) {
-        say(&format!("{name} is already in {} mode", args.to.value()));
+        print_line(&format!("{name} is already in {} mode", args.to.value()));
         return Ok(());
     }
     // Before there are credentials: without the mark, the hub would clear them away.
@@ -121,7 +121,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     };
     cli::change(&hub, None, name, mark)
         .await
-        .map_err(|error| words("updating the MemberCluster", &error))?;
+        .map_err(|error| api_failure("updating the MemberCluster", &error))?;
     match (args.to, &args.member_kubeconfig) {
         (Mode::Push, Some(member)) => {
             let joining = Joining::of(&hub, &args.hub_kubeconfig, name, args.take_over).await?;
@@ -130,9 +130,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
                 |cluster: &mut MemberCluster| cli::annotate(cluster, labels::CLUSTER_UID, &uid);
             cli::change(&hub, None, name, known)
                 .await
-                .map_err(|error| words("storing the cluster's identity", &error))?;
+                .map_err(|error| api_failure("storing the cluster's identity", &error))?;
         }
-        _ => say(&format!(
+        _ => print_line(&format!(
             "{name}: if no KubeFleet member agent runs there yet, start one with MEMBER_CLUSTER_NAME={name} and with \
              hub credentials for the identity in --agent. It uses namespace {} of the hub. Until it has joined, the \
              hub keeps delivering.",
@@ -145,7 +145,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn read(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
     hub.get(None, name)
         .await
-        .map_err(|error| words("reading the MemberCluster", &error))
+        .map_err(|error| api_failure("reading the MemberCluster", &error))
 }
 
 /// Passes on what the hub says, until it is done.
@@ -162,13 +162,13 @@ async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
         if let Some(message) = waits_for(&cluster)
             && message != last
         {
-            say(&message);
+            print_line(&message);
             last = message;
         }
         Ok(None)
     });
     if let Some(cluster) = migrated.await? {
-        say(&farewell(&args.name, args.to, &cluster));
+        print_line(&summary(&args.name, args.to, &cluster));
         return Ok(());
     }
     let why = if last.is_empty() {
@@ -207,15 +207,15 @@ fn left_behind(cluster: &MemberCluster) -> Option<&str> {
     Some(&migrated.message)
 }
 
-fn farewell(name: &str, to: Mode, cluster: &MemberCluster) -> String {
-    let said = in_words(name, to);
+fn summary(name: &str, to: Mode, cluster: &MemberCluster) -> String {
+    let text = describe(name, to);
     match left_behind(cluster) {
-        Some(left) => format!("{said}\nBut {left}\nDelete them there by hand"),
-        None => said,
+        Some(left) => format!("{text}\nBut {left}\nDelete them there by hand"),
+        None => text,
     }
 }
 
-fn in_words(name: &str, to: Mode) -> String {
+fn describe(name: &str, to: Mode) -> String {
     match to {
         Mode::Push => format!(
             "{name} is in push mode: the hub delivers to it. Nothing on it was deleted. Its agent has left, and you \
@@ -264,9 +264,9 @@ mod tests {
             }))
             .unwrap()
         };
-        let said = |cluster: &MemberCluster| farewell("east", Mode::Pull, cluster);
-        assert!(said(&with("False")).contains("But ServiceAccount windlass-hub is left behind"));
-        assert!(!said(&with("True")).contains("left behind"));
+        let text = |cluster: &MemberCluster| summary("east", Mode::Pull, cluster);
+        assert!(text(&with("False")).contains("But ServiceAccount windlass-hub is left behind"));
+        assert!(!text(&with("True")).contains("left behind"));
     }
 
     #[test]

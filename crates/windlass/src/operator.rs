@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use windlass_cluster::signals::told_to_end;
+use windlass_cluster::signals::shutdown_signal;
 use windlass_operator::OperatorOptions;
 
 use crate::cli::Failure;
@@ -52,5 +52,5 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         metrics_bind_address: listen::on(args.metrics_bind_address, in_pod, 8080, Some(8080)),
         leader_election_namespace: lease_in,
     };
-    Ok(windlass_operator::run(options, told_to_end()?).await?)
+    Ok(windlass_operator::run(options, shutdown_signal()?).await?)
 }

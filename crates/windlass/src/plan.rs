@@ -1,8 +1,8 @@
 //! `windlass plan`: what a placement would do, without doing it.
 
 mod ending;
+mod proposal;
 mod text;
-mod wish;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect}
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Preview, Wish};
 
-use crate::cli::{self, Failure, words};
+use crate::cli::{self, Failure, api_failure};
 use crate::placeable::Placeable;
 
 #[derive(clap::Args)]
@@ -67,10 +67,10 @@ enum Output {
     Json,
 }
 
-/// All that is said about a placement.
+/// The complete output for a placement.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Told<'a> {
+struct Report<'a> {
     #[serde(flatten)]
     preview: &'a Preview,
     /// What was passed over in the manifest.
@@ -84,15 +84,15 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let registry = Registry::new();
     let client = reader(&kubeconfig, &registry).await?;
     let filter = args.placeable.filter()?;
-    let manifest = args.file.as_deref().map(wish::read_file).transpose()?;
-    let wanted = wish::named(
+    let manifest = args.file.as_deref().map(proposal::read_file).transpose()?;
+    let wanted = proposal::named(
         manifest,
         args.placement.as_deref(),
         args.namespace.as_deref(),
         client.default_namespace(),
     )?;
     let existing = existing(&client, &wanted.key).await?;
-    let made = wish::make(wanted, existing.as_ref(), &args.set)?;
+    let made = proposal::make(wanted, existing.as_ref(), &args.set)?;
     let live = preview::read(
         &client,
         Wish {
@@ -102,7 +102,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         },
     )
     .await
-    .map_err(|error| words("reading the hub", &error))?;
+    .map_err(|error| api_failure("reading the hub", &error))?;
     let mut preview = preview::preview(&live, clock::now());
     if !args.manifests
         && let Some(decided) = &mut preview.decided
@@ -113,7 +113,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     cli::print(&match args.output {
         Output::Table => text::of(&preview, &made.warnings, args.all),
         Output::Json => {
-            serde_json::to_string_pretty(&Told {
+            serde_json::to_string_pretty(&Report {
                 preview: &preview,
                 warnings: &made.warnings,
                 requests: requests(&registry),
@@ -138,7 +138,7 @@ async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failu
 async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
-    found.map_err(|error| words("reading the placement", &error))
+    found.map_err(|error| api_failure("reading the placement", &error))
 }
 
 /// What was sent so far, by verb.

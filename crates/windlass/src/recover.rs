@@ -21,7 +21,7 @@ use windlass_hub::ApiFilter;
 pub use self::accept::{Keeper, settle};
 use self::kept::Kept;
 use self::wanted::Wanted;
-use crate::cli::{self, Failure, say};
+use crate::cli::{self, Failure, print_line};
 use crate::members::Members;
 use crate::placeable::Placeable;
 use crate::run::At;
@@ -105,14 +105,14 @@ impl Args {
 
     /// This command with its flags, but for what is accepted.
     fn command(&self) -> String {
-        let mut words = "windlass recover".to_owned();
+        let mut command = "windlass recover".to_owned();
         if let Some(placement) = &self.placement {
-            words += &format!(" {placement}");
+            command += &format!(" {placement}");
         }
         if let Some(cluster) = &self.cluster {
-            words += &format!(" --cluster {cluster}");
+            command += &format!(" --cluster {cluster}");
         }
-        words + &self.at().flags()
+        command + &self.at().flags()
     }
 
     fn at(&self) -> At {
@@ -129,7 +129,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let until = clock::monotonic() + args.timeout;
     let all = kept::read(hub.client(), &of).await?;
     if all.is_empty() && args.output == Output::Table {
-        say("the hub knows the version on every cluster: there is nothing to decide");
+        print_line("the hub knows the version on every cluster: there is nothing to decide");
         return Ok(());
     }
     let filter = args.placeable.filter()?;

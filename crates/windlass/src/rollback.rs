@@ -16,7 +16,7 @@ use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 
-use crate::cli::{Failure, say, words};
+use crate::cli::{Failure, api_failure, print_line};
 use crate::run::{At, has_ended, is_under_way};
 
 /// How we appear in managedFields.
@@ -54,7 +54,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let follow = |name: &str| format!("To follow it: windlass run watch {name}{flags}");
     if let Some(same) = runs.iter().find(|run| goes_to(run, index)) {
         let name = same.name_any();
-        say(&format!(
+        print_line(&format!(
             "{name} already goes back to index {index}\n{}",
             follow(&name)
         ));
@@ -76,13 +76,13 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     .within(&args.at.namespace);
     create(&hub, &new).await?;
     for other in runs.iter().filter(|run| is_under_way(run)) {
-        say(&format!(
+        print_line(&format!(
             "{} is in progress; it ends, because the rollback takes over",
             other.name_any()
         ));
     }
     let had: Vec<String> = running.iter().map(u64::to_string).collect();
-    say(&format!(
+    print_line(&format!(
         "{} {name} rolls placement {} back from index {} to {index}, with strategy {strategy}\n{}",
         new.kind_text(),
         ObjectKey::of(&placement),
@@ -97,7 +97,7 @@ async fn read_placement(hub: &Writer, args: &Args) -> Result<Placement, Failure>
     let found = api.get_opt(&args.placement).await;
     let found = found
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the placement", &error))?;
+        .map_err(|error| api_failure("reading the placement", &error))?;
     found.ok_or_else(|| {
         let scope = args.at.scope();
         format!("there is no {} {}", Placement::kind(&scope), args.placement).into()
@@ -137,7 +137,7 @@ async fn runs(hub: &Writer, args: &Args) -> Result<Vec<UpdateRun>, Failure> {
     let list = api.list(&ListParams::default()).await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the update runs", &error))?;
+        .map_err(|error| api_failure("reading the update runs", &error))?;
     let mut runs = list.items;
     runs.retain(|run| run.spec.placement_name == args.placement);
     runs.sort_by_key(|run| {
@@ -153,7 +153,7 @@ async fn indexes(hub: &Writer, args: &Args) -> Result<BTreeSet<u64>, Failure> {
     let list = api.list_metadata(&of).await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the resource snapshots", &error))?;
+        .map_err(|error| api_failure("reading the resource snapshots", &error))?;
     Ok(complete(&list.items))
 }
 
@@ -183,7 +183,7 @@ async fn running(hub: &Writer, args: &Args) -> Result<BTreeSet<u64>, Failure> {
     let list = api.list(&of).await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the bindings", &error))?;
+        .map_err(|error| api_failure("reading the bindings", &error))?;
     let bound = list
         .items
         .iter()
@@ -284,8 +284,8 @@ fn target(
 /// Whether a run that has not ended brings an index.
 fn goes_to(run: &UpdateRun, index: u64) -> bool {
     let wanted = run.spec.resource_snapshot_index.as_deref();
-    let is_told = run.spec.state == Some(RunState::Run);
-    is_told
+    let should_run = run.spec.state == Some(RunState::Run);
+    should_run
         && !has_ended(run)
         && run.metadata.deletion_timestamp.is_none()
         && wanted.and_then(|wanted| wanted.parse().ok()) == Some(index)
@@ -317,7 +317,7 @@ async fn require_strategy(hub: &Writer, args: &Args, name: &str) -> Result<(), F
             let kind = UpdateStrategy::kind(&scope);
             Err(format!("there is no {kind} {name}; name another one with --strategy").into())
         }
-        Err(error) => Err(words("reading the strategy", &error)),
+        Err(error) => Err(api_failure("reading the strategy", &error)),
     }
 }
 
@@ -350,7 +350,7 @@ async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     match hub.create_dyn(&kind, &object).await {
         // Somebody did the same at the same moment.
         Ok(_) | Err(ApiError::AlreadyExists(_)) => Ok(()),
-        Err(error) => Err(words("creating the run", &error)),
+        Err(error) => Err(api_failure("creating the run", &error)),
     }
 }
 

@@ -16,7 +16,7 @@ use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 
-use crate::cli::{self, Failure, words};
+use crate::cli::{self, Failure, api_failure};
 use crate::screen::Output;
 
 /// How we appear in managedFields.
@@ -225,7 +225,7 @@ pub async fn runs(hub: &Writer, namespace: &str) -> Result<Vec<UpdateRun>, Failu
                         .into(),
                 );
             }
-            Err(error) => return Err(words("reading the runs", &error)),
+            Err(error) => return Err(api_failure("reading the runs", &error)),
         }
     }
     match denied.first() {
@@ -251,7 +251,7 @@ fn hint(namespace: &str) -> &'static str {
 
 /// What failed, and why; who has rights in a namespace only is told how to use them.
 fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
-    let why = words(doing, error);
+    let why = api_failure(doing, error);
     match error {
         ApiError::Rejected(_) => format!("{why}{}", hint(namespace)).into(),
         _ => why,

@@ -27,7 +27,7 @@ use self::component::Summary;
 use self::idle::Among;
 use self::placement::{of_clusters, of_placements};
 use self::target::{Kind, Target};
-use crate::cli::{self, Failure, words};
+use crate::cli::{self, Failure, api_failure};
 use crate::screen::Output;
 
 /// Clusters in a table that nobody asked for.
@@ -137,7 +137,7 @@ pub async fn follow(hub: &Client, name: &str, limit: Duration) -> Result<(), Fai
 pub async fn show(hub: &Client, name: &str) -> Result<(), Failure> {
     let api: Api<Placement> = api_in(hub.clone(), "");
     let placement = api.get(name).await.map_err(ApiError::from_kube);
-    let placement = placement.map_err(|error| words("reading the placement", &error))?;
+    let placement = placement.map_err(|error| api_failure("reading the placement", &error))?;
     cli::print(&of_clusters(&placement, now(), Some(ROWS), None))
 }
 
@@ -181,7 +181,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         .get_opt(&key.name)
         .await
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the placement", &error))?;
+        .map_err(|error| api_failure("reading the placement", &error))?;
     let placement = placement.ok_or_else(|| {
         format!(
             "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
@@ -240,7 +240,7 @@ async fn list(client: &Client, namespace: &str) -> Result<Vec<Placement>, Failur
         {
             Ok(list) => all.extend(list.items),
             Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}
-            Err(error) => return Err(words("reading the placements", &error)),
+            Err(error) => return Err(api_failure("reading the placements", &error)),
         }
     }
     Ok(all)

@@ -9,7 +9,7 @@ use windlass_api::member::MemberCluster;
 use windlass_cluster::ApiError;
 use windlass_rollout::is_over;
 
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::drain::taint;
 
 #[derive(clap::Args)]
@@ -38,9 +38,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     };
     cli::change(&hub, None, name, clear)
         .await
-        .map_err(|error| words("removing the taint from the MemberCluster", &error))?
+        .map_err(|error| api_failure("removing the taint from the MemberCluster", &error))?
         .ok_or_else(|| format!("{name} is not in the fleet"))?;
-    say(&format!(
+    print_line(&format!(
         "{name} is not cordoned and accepts placements. Evicted placements return only if they select every cluster \
          or need more clusters than they have"
     ));
@@ -49,8 +49,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         Ok(all) => all,
         // The taint is off, and that was what was asked for.
         Err(error) => {
-            let why = words("listing evictions", &ApiError::from_kube(error));
-            say(&format!(
+            let why = api_failure("listing evictions", &ApiError::from_kube(error));
+            print_line(&format!(
                 "Can't check whether evictions from it still wait: {why}"
             ));
             return Ok(());
@@ -62,7 +62,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .map(ResourceExt::name_any)
         .collect();
     if !waiting.is_empty() {
-        say(&format!(
+        print_line(&format!(
             "{} eviction(s) from it still wait, and will run once they are allowed; to cancel them:\n  kubectl \
              delete crpe {}",
             waiting.len(),

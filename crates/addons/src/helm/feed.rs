@@ -12,7 +12,7 @@ use std::rc::Rc;
 use granit_parser::{ErrorKind, Event, InputIoError, Parser, ScalarStyle, ScanError};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use super::index::{Index, Piece, Trouble};
+use super::index::{Index, IndexError, Piece};
 
 /// Longest scalar or other stretch without structure, in characters: it has to be in memory as a whole.
 const LONGEST: usize = 1024 * 1024;
@@ -26,12 +26,13 @@ const REMEMBERED: usize = 256 * 1024;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Feeds a document to an index.
-pub(super) fn feed(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
+pub(super) fn feed(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let mut document = BufReader::with_capacity(BUFFER, document);
-    let first = first_byte(&mut document).map_err(|error| Trouble::no_index(error.to_string()))?;
+    let first =
+        first_byte(&mut document).map_err(|error| IndexError::no_index(error.to_string()))?;
     match first {
-        None => Err(Trouble::no_index("it is empty")),
-        Some(b'<') => Err(Trouble::no_index("it is a web page or XML")),
+        None => Err(IndexError::no_index("it is empty")),
+        Some(b'<') => Err(IndexError::no_index("it is a web page or XML")),
         Some(b'{') => json(document, index),
         Some(_) => yaml(document, index),
     }
@@ -58,7 +59,7 @@ fn first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
     }
 }
 
-fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
+fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let stretch = Rc::new(Cell::new(0));
     let chars = Chars {
         document: Watched::new(document, &stretch),
@@ -72,7 +73,7 @@ fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
     let mut scalars: HashMap<usize, (String, ScalarStyle)> = HashMap::new();
     let (mut references, mut remembered) = (0, 0);
     for event in parser {
-        let (event, _) = event.map_err(|error| Trouble::NoIndex(explain(&error)))?;
+        let (event, _) = event.map_err(|error| IndexError::NoIndex(explain(&error)))?;
         stretch.set(0);
         match &event {
             Event::MappingStart(..) => index.take(Piece::Map)?,
@@ -90,7 +91,7 @@ fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
                 references += 1;
                 if references > REFERENCES {
                     let message = format!("it has more than {REFERENCES} references");
-                    return Err(Trouble::NoIndex(message));
+                    return Err(IndexError::NoIndex(message));
                 }
                 let piece = scalars.get(anchor);
                 let piece = piece.map(|(text, style)| scalar(text, *style));
@@ -201,21 +202,21 @@ impl<R: Read> Read for Watched<R> {
     }
 }
 
-fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
+fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let stretch = Rc::new(Cell::new(0));
     let document = Watched::new(document, &stretch);
     let mut deserializer = serde_json::Deserializer::from_reader(document);
-    let mut trouble = None;
+    let mut index_error = None;
     let feeder = Feeder {
         index,
         stretch: &stretch,
-        trouble: &mut trouble,
+        index_error: &mut index_error,
     };
     let fed = feeder.deserialize(&mut deserializer);
     let fed = fed.and_then(|()| deserializer.end());
-    match (trouble, fed) {
-        (Some(trouble), _) => Err(trouble),
-        (None, Err(error)) => Err(Trouble::no_index(error.to_string())),
+    match (index_error, fed) {
+        (Some(index_error), _) => Err(index_error),
+        (None, Err(error)) => Err(IndexError::no_index(error.to_string())),
         (None, Ok(())) => Ok(()),
     }
 }
@@ -224,14 +225,14 @@ fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), Trouble> {
 struct Feeder<'f, 'i> {
     index: &'f mut Index<'i>,
     stretch: &'f Cell<usize>,
-    trouble: &'f mut Option<Trouble>,
+    index_error: &'f mut Option<IndexError>,
 }
 
 impl<'i> Feeder<'_, 'i> {
     fn take<E: Error>(&mut self, piece: Piece<'_>) -> Result<(), E> {
         self.stretch.set(0);
-        self.index.take(piece).map_err(|trouble| {
-            *self.trouble = Some(trouble);
+        self.index.take(piece).map_err(|index_error| {
+            *self.index_error = Some(index_error);
             E::custom("stopped")
         })
     }
@@ -240,7 +241,7 @@ impl<'i> Feeder<'_, 'i> {
         Feeder {
             index: self.index,
             stretch: self.stretch,
-            trouble: self.trouble,
+            index_error: self.index_error,
         }
     }
 }

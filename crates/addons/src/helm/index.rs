@@ -34,12 +34,12 @@ pub(super) enum Piece<'a> {
 
 /// Why there is no catalogue.
 #[derive(Debug)]
-pub(super) enum Trouble {
+pub(super) enum IndexError {
     NoIndex(String),
     TooManyCharts,
 }
 
-impl Trouble {
+impl IndexError {
     pub(super) fn no_index(message: impl Into<String>) -> Self {
         Self::NoIndex(message.into())
     }
@@ -143,7 +143,7 @@ impl<'a> Index<'a> {
     }
 
     /// Takes the next piece. What follows the end of the first document is not looked at.
-    pub(super) fn take(&mut self, piece: Piece<'_>) -> Result<(), Trouble> {
+    pub(super) fn take(&mut self, piece: Piece<'_>) -> Result<(), IndexError> {
         if self.ended {
             return Ok(());
         }
@@ -153,7 +153,7 @@ impl<'a> Index<'a> {
         let inner = self.within(piece)?;
         if matches!(piece, Piece::Map | Piece::List) {
             if self.open.len() >= DEEPEST {
-                return Err(Trouble::no_index(format!(
+                return Err(IndexError::no_index(format!(
                     "it is nested more than {DEEPEST} levels deep"
                 )));
             }
@@ -163,7 +163,7 @@ impl<'a> Index<'a> {
     }
 
     /// The catalogue, if that was an index and it was whole.
-    pub(super) fn finish(mut self) -> Result<Catalogue, Trouble> {
+    pub(super) fn finish(mut self) -> Result<Catalogue, IndexError> {
         self.finish_chart();
         let missing = match (self.ended, self.has_version, self.has_entries) {
             // Only one that has no entries offers nothing.
@@ -176,15 +176,15 @@ impl<'a> Index<'a> {
             (_, false, _) => "it has no apiVersion",
             (_, _, false) => "it has no entries",
         };
-        Err(Trouble::no_index(missing))
+        Err(IndexError::no_index(missing))
     }
 
     /// What a piece means where it stands; for a container, what it is.
-    fn within(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, Trouble> {
+    fn within(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
         let Some(frame) = self.open.last_mut() else {
             return match piece {
                 Piece::Map => Ok(Some(Frame::Root(None))),
-                _ => Err(Trouble::no_index("it is not a map")),
+                _ => Err(IndexError::no_index("it is not a map")),
             };
         };
         match frame {
@@ -240,7 +240,7 @@ impl<'a> Index<'a> {
         &mut self,
         name: Option<String>,
         piece: Piece<'_>,
-    ) -> Result<Option<Frame>, Trouble> {
+    ) -> Result<Option<Frame>, IndexError> {
         is_known(piece, "a chart's versions")?;
         if name.is_none() || !matches!(piece, Piece::List | Piece::Null) {
             self.collector
@@ -257,7 +257,7 @@ impl<'a> Index<'a> {
         }
         self.charts += 1;
         if self.charts > self.most_charts {
-            return Err(Trouble::TooManyCharts);
+            return Err(IndexError::TooManyCharts);
         }
         self.chart = name;
         self.newest = None;
@@ -271,7 +271,7 @@ impl<'a> Index<'a> {
         self.catalogue.skipped.extend(finished.skipped);
     }
 
-    fn entry(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, Trouble> {
+    fn entry(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
         is_known(piece, "a chart's versions")?;
         if matches!(piece, Piece::Map) {
             self.draft = Draft::default();
@@ -281,7 +281,7 @@ impl<'a> Index<'a> {
         Ok(None)
     }
 
-    fn close(&mut self) -> Result<(), Trouble> {
+    fn close(&mut self) -> Result<(), IndexError> {
         match self.open.pop() {
             Some(Frame::Root(_)) => self.ended = true,
             Some(Frame::Entry(_)) => self.hand_over()?,
@@ -290,7 +290,7 @@ impl<'a> Index<'a> {
         Ok(())
     }
 
-    fn hand_over(&mut self) -> Result<(), Trouble> {
+    fn hand_over(&mut self) -> Result<(), IndexError> {
         let mut draft = std::mem::take(&mut self.draft);
         let named = draft.name.as_deref().is_none_or(is_chart_name);
         if draft.removed {
@@ -386,7 +386,7 @@ impl Field {
 }
 
 impl Draft {
-    fn take(&mut self, field: Field, piece: Piece<'_>) -> Result<Option<Frame>, Trouble> {
+    fn take(&mut self, field: Field, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
         match (field, piece) {
             (Field::Merge, Piece::Unknown) => self.merges_unknown = true,
             (Field::Other | Field::Merge, _) | (_, Piece::Null) => {}
@@ -448,9 +448,9 @@ impl Draft {
 }
 
 /// What charts or versions are behind a reference is not known: nothing may be pruned for want of them.
-fn is_known(piece: Piece<'_>, what: &str) -> Result<(), Trouble> {
+fn is_known(piece: Piece<'_>, what: &str) -> Result<(), IndexError> {
     match piece {
-        Piece::Unknown => Err(Trouble::no_index(format!(
+        Piece::Unknown => Err(IndexError::no_index(format!(
             "it uses a YAML alias for {what}, which is not supported"
         ))),
         _ => Ok(()),

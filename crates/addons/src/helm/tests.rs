@@ -3,10 +3,10 @@
 use windlass_api::addon::ChartVersion;
 
 use super::feed::feed;
-use super::index::{Index, Kept, Trouble};
+use super::index::{Index, IndexError, Kept};
 use super::*;
 
-fn parse(document: &[u8], charts: Option<&[String]>) -> Result<Catalogue, Trouble> {
+fn parse(document: &[u8], charts: Option<&[String]>) -> Result<Catalogue, IndexError> {
     let in_use = InUse::new();
     let kept = Kept {
         max_versions: 250,
@@ -23,7 +23,7 @@ fn catalogue(document: &str) -> Catalogue {
 
 fn refusal(document: &str) -> String {
     match parse(document.as_bytes(), None) {
-        Err(Trouble::NoIndex(message)) => message,
+        Err(IndexError::NoIndex(message)) => message,
         other => panic!("{other:?}"),
     }
 }
@@ -337,7 +337,7 @@ fn references_are_followed_to_scalars_and_never_unfolded() {
     // What is behind it is not known, and nothing may be pruned for want of it.
     let document = bomb + &app("[{version: 1.0.0}, *a49]");
     let found = parse(document.as_bytes(), None);
-    assert!(matches!(found, Err(Trouble::NoIndex(_))), "{found:?}");
+    assert!(matches!(found, Err(IndexError::NoIndex(_))), "{found:?}");
 }
 
 /// A version that is not understood for want of what a reference stands for is no version that is gone.
@@ -357,7 +357,7 @@ fn a_reference_that_is_not_followed_drops_no_version() {
         ("{<<: *m}", "a version's number"),
         ("{<<: *m, version: 1.0.0}", "a version's urls"),
     ] {
-        let Err(Trouble::NoIndex(message)) = parsed(&format!("[{version}]")) else {
+        let Err(IndexError::NoIndex(message)) = parsed(&format!("[{version}]")) else {
             panic!("{version} is taken");
         };
         assert!(message.contains(what), "{version}: {message}");
@@ -393,7 +393,7 @@ fn too_many_charts_are_refused() {
     let charts: String = (0..51).map(|at| format!("  c{at}: []\n")).collect();
     let document = format!("apiVersion: v1\nentries:\n{charts}");
     let found = parse(document.as_bytes(), None);
-    assert!(matches!(found, Err(Trouble::TooManyCharts)), "{found:?}");
+    assert!(matches!(found, Err(IndexError::TooManyCharts)), "{found:?}");
 }
 
 #[test]

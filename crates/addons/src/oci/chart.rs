@@ -74,14 +74,14 @@ impl Pass<'_> {
             .iter()
             .map(|version| (version.version.as_str(), version))
             .collect();
-        let look = |(at, tag): (usize, &Tag)| {
+        let inspect = |(at, tag): (usize, &Tag)| {
             let text = tag.version.text.as_str();
             let recorded = recorded.get(text).copied();
             let is_used = in_use.iter().any(|used| used == text);
             let watched = at < self.limits.watched || is_used;
             let tag = tag.clone();
             async move {
-                let mut seen = self.look(repository, &tag, recorded, watched).await?;
+                let mut seen = self.inspect(repository, &tag, recorded, watched).await?;
                 if is_used && matches!(seen, Seen::Alias) {
                     seen = Seen::Entry(bare(tag.clone()));
                 }
@@ -89,8 +89,11 @@ impl Pass<'_> {
             }
         };
         // Collected first: see `read`.
-        let looks: Vec<_> = kept.iter().enumerate().map(look).collect();
-        let seen: Vec<_> = stream::iter(looks).buffered(AT_ONCE).try_collect().await?;
+        let inspections: Vec<_> = kept.iter().enumerate().map(inspect).collect();
+        let seen: Vec<_> = stream::iter(inspections)
+            .buffered(AT_ONCE)
+            .try_collect()
+            .await?;
         for (tag, seen) in seen {
             if matches!(seen, Seen::Alias) {
                 found.skipped.add(&format!("{name} {}", tag.tag));
@@ -167,7 +170,7 @@ impl Pass<'_> {
         Ok((page.tags.unwrap_or_default(), next))
     }
 
-    async fn look(
+    async fn inspect(
         &self,
         repository: &Repository<'_>,
         tag: &Tag,
@@ -214,7 +217,7 @@ impl Pass<'_> {
 
     /// Looks at the digest of a tag alone, which costs no pull.
     async fn named(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
-        if !self.may_look() {
+        if !self.may_inspect() {
             return Ok(Seen::Pending(None));
         }
         let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
@@ -238,7 +241,7 @@ impl Pass<'_> {
 
     /// Looks at a tag anew.
     async fn resolve(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
-        if !self.may_look() {
+        if !self.may_inspect() {
             return Ok(Seen::Pending(None));
         }
         match self.resolved(repository, tag).await {
@@ -387,11 +390,11 @@ async fn read_manifest(
     answer: Answer,
     most: usize,
 ) -> Result<(Digest, Content), Failure> {
-    let told = digest_of(&answer).and_then(sha256);
+    let declared = digest_of(&answer).and_then(sha256);
     let shown = answer.shown();
     let body = answer.whole(most).await?;
     let digest = Digest::of_bytes(&body);
-    if told.is_some_and(|told| told != digest) {
+    if declared.is_some_and(|declared| declared != digest) {
         let message =
             format!("{shown}: the manifest's digest is not the one that the registry reports");
         return Err(Failure::Mismatch(message));

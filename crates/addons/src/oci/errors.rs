@@ -51,8 +51,8 @@ struct One {
     message: Option<String>,
 }
 
-/// What the body of a failed answer says; none if it is no registry's error.
-fn told(body: &[u8]) -> Option<One> {
+/// The registry error in the body of a failed response, if there is one.
+fn parse_error(body: &[u8]) -> Option<One> {
     let body: Body = serde_json::from_slice(body).ok()?;
     body.errors.into_iter().next()
 }
@@ -79,12 +79,12 @@ fn detailed(
     body: &[u8],
     secrets: &Secrets,
 ) -> Failure {
-    let Some(one) = told(body) else {
+    let Some(one) = parse_error(body) else {
         return base;
     };
     let message = match one.message.as_deref().unwrap_or_default() {
         "" => one.code.clone(),
-        words => format!("{}: {words}", one.code),
+        detail => format!("{}: {detail}", one.code),
     };
     let message = format!("{base}: {}", cut(&secrets.hide(&message)));
     match base {
@@ -157,8 +157,8 @@ mod tests {
         let mut secrets = Secrets::default();
         secrets.add("hunter22");
         secrets.add("ok");
-        let words = format!("no\r\n\u{7}hunter22 is not ok {}", "é".repeat(300));
-        let body = json!({"errors": [{"code": "DENIED", "message": words}]});
+        let detail = format!("no\r\n\u{7}hunter22 is not ok {}", "é".repeat(300));
+        let body = json!({"errors": [{"code": "DENIED", "message": detail}]});
         let base = Failure::of_status(403, None, "x".to_owned()).unwrap();
         let text = detailed(base, None, body.to_string().as_bytes(), &secrets).to_string();
         assert!(

@@ -43,9 +43,9 @@ impl Terms {
     }
 }
 
-/// Puts the clock into a status that is otherwise complete; when its time will be up, if it is not. `previous` are
-/// the conditions that stood before.
-pub fn tell(
+/// Applies the timeout to an otherwise complete status. Returns the deadline, unless it has passed. `previous`
+/// holds the earlier conditions.
+pub fn apply_timeout(
     status: &mut AddonStatus,
     previous: &[Condition],
     generation: i64,
@@ -79,7 +79,7 @@ pub fn again(
 ) -> (AddonStatus, Option<Timestamp>) {
     let mut status = known.clone();
     let previous = known.conditions.as_deref().unwrap_or_default();
-    let ends = tell(&mut status, previous, generation, terms, now);
+    let ends = apply_timeout(&mut status, previous, generation, terms, now);
     (status, ends)
 }
 
@@ -91,13 +91,13 @@ fn time_out(
     now: Timestamp,
 ) {
     let reason = BindingReason::Timeout.as_str();
-    let said = match find(list, READY) {
+    let detail = match find(list, READY) {
         Some(ready) if ready.reason == reason => return,
         Some(ready) => format!("{}: {}", ready.reason, ready.message),
         None => "its state is not known yet".to_owned(),
     };
     let message = format!(
-        "Not ready within {} (spec.timeout): {said}",
+        "Not ready within {} (spec.timeout): {detail}",
         duration::show(timeout)
     );
     let build = |type_, status| {

@@ -257,12 +257,12 @@ fn read<K: DeserializeOwned>(text: &str, of: &What) -> Result<Sent<K>, ApiError>
             name: metadata.name.clone().unwrap_or_default(),
         },
         metadata: Box::new(metadata),
-        error: trouble(text, &error, of.is_secret),
+        error: describe_error(text, &error, of.is_secret),
     }))
 }
 
 /// Which field can't be read, and why.
-fn trouble(text: &str, error: &serde_json::Error, is_secret: bool) -> String {
+fn describe_error(text: &str, error: &serde_json::Error, is_secret: bool) -> String {
     let field = field::unreadable(text, error);
     match is_secret {
         true => format!("{field}: it is not what this version expects"),

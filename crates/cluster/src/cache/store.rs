@@ -19,7 +19,7 @@ use windlass_api::ObjectKey;
 use super::{Change, Index, Unreadable};
 
 /// Maximum number of remembered deleted objects.
-const GRAVES: usize = 4096;
+const MAX_TOMBSTONES: usize = 4096;
 
 /// The source of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) struct Store<K> {
     objects: BTreeMap<Arc<ObjectKey>, Entry<K>>,
     index_of: Vec<Index<K>>,
     indexes: Vec<HashMap<Box<str>, Keys>>,
-    graves: Graves,
+    tombstones: Tombstones,
     unreadable: BTreeMap<ObjectKey, Unreadable>,
     epoch: u64,
 }
@@ -105,7 +105,7 @@ impl<K: Resource> Store<K> {
             objects: BTreeMap::new(),
             indexes: index_of.iter().map(|_| HashMap::new()).collect(),
             index_of,
-            graves: Graves::default(),
+            tombstones: Tombstones::default(),
             unreadable: BTreeMap::new(),
             epoch: 0,
         }
@@ -189,7 +189,7 @@ impl<K: Resource> Store<K> {
         if source == Source::Own && is_gone(&*object) {
             return self.remove(&key, object.meta().uid.as_deref(), version(&*object));
         }
-        if !self.graves.lets_through(&*object) {
+        if !self.tombstones.lets_through(&*object) {
             return None;
         }
         let pending = (source == Source::Own).then_some(self.epoch);
@@ -218,7 +218,7 @@ impl<K: Resource> Store<K> {
         uid: Option<&str>,
         at: Option<u64>,
     ) -> Option<Change<K>> {
-        self.graves.dig(uid, at, self.epoch);
+        self.tombstones.dig(uid, at, self.epoch);
         let is_it = |noted: &Unreadable| uid.is_none() || noted.metadata.uid.as_deref() == uid;
         if self.unreadable.get(key).is_some_and(is_it) {
             self.unreadable.remove(key);
@@ -291,7 +291,7 @@ impl<K: Resource> Store<K> {
             }
         }
         for (key, uid, at) in gone {
-            self.graves.dig(uid.as_deref(), at, self.epoch);
+            self.tombstones.dig(uid.as_deref(), at, self.epoch);
             changes.extend(self.drop_entry(&key));
         }
         ListOutcome {
@@ -302,7 +302,7 @@ impl<K: Resource> Store<K> {
     }
 
     fn apply_listed(&mut self, key: ObjectKey, object: Arc<K>) -> Option<Change<K>> {
-        if !self.graves.lets_through_listed(&*object, self.epoch) {
+        if !self.tombstones.lets_through_listed(&*object, self.epoch) {
             return None;
         }
         if let Some(entry) = self.objects.get_mut(&key) {
@@ -378,28 +378,28 @@ impl<K: Resource> Store<K> {
 /// deletion can: a watch with a selector also reports a deletion when an object leaves its view, and the object may
 /// come back.
 #[derive(Default)]
-struct Graves {
-    by_uid: HashMap<String, Grave>,
+struct Tombstones {
+    by_uid: HashMap<String, Tombstone>,
     order: VecDeque<String>,
 }
 
-struct Grave {
+struct Tombstone {
     /// Version of the deletion, if it is known.
     at: Option<u64>,
     epoch: u64,
 }
 
-impl Graves {
+impl Tombstones {
     fn dig(&mut self, uid: Option<&str>, at: Option<u64>, epoch: u64) {
         let Some(uid) = uid else { return };
-        if let Some(grave) = self.by_uid.get_mut(uid) {
-            grave.at = grave.at.max(at);
-            grave.epoch = epoch;
+        if let Some(tombstone) = self.by_uid.get_mut(uid) {
+            tombstone.at = tombstone.at.max(at);
+            tombstone.epoch = epoch;
             return;
         }
-        self.by_uid.insert(uid.to_owned(), Grave { at, epoch });
+        self.by_uid.insert(uid.to_owned(), Tombstone { at, epoch });
         self.order.push_back(uid.to_owned());
-        while self.order.len() > GRAVES {
+        while self.order.len() > MAX_TOMBSTONES {
             if let Some(oldest) = self.order.pop_front() {
                 self.by_uid.remove(&oldest);
             }
@@ -407,7 +407,7 @@ impl Graves {
     }
 
     fn lets_through<K: Resource>(&mut self, object: &K) -> bool {
-        let Some((uid, grave)) = object
+        let Some((uid, tombstone)) = object
             .meta()
             .uid
             .as_ref()
@@ -416,7 +416,7 @@ impl Graves {
             return true;
         };
         let newer =
-            matches!((version(object), grave.at), (Some(version), Some(at)) if version > at);
+            matches!((version(object), tombstone.at), (Some(version), Some(at)) if version > at);
         if newer {
             let uid = uid.clone();
             self.by_uid.remove(&uid);
@@ -430,7 +430,7 @@ impl Graves {
             && self
                 .by_uid
                 .get(uid)
-                .is_some_and(|grave| grave.epoch < epoch)
+                .is_some_and(|tombstone| tombstone.epoch < epoch)
         {
             self.by_uid.remove(uid);
         }

@@ -265,7 +265,7 @@ impl Sim {
                         }
                         self.only_one_leads();
                     }
-                    Ok(lease) => state.looked(lease.clone(), now),
+                    Ok(lease) => state.observe(lease.clone(), now),
                     Err(failed) => state.failed(*failed, sent),
                 }
             }

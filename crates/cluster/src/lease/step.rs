@@ -74,7 +74,7 @@ pub struct LeaseState {
     /// The last read lease; none if there was none.
     lease: Option<Lease>,
     /// When it was read; none if it may have changed since.
-    looked: Option<Instant>,
+    observed_at: Option<Instant>,
     /// The last record. It is kept after the lease is deleted, because the holder may still be the leader.
     seen: Option<Seen>,
     /// When the last successful own write was sent.
@@ -119,7 +119,7 @@ pub enum Loss {
 pub enum Step {
     /// Nothing before that moment, unless the lease changes.
     Wait(Instant),
-    /// Read the lease, then call [`LeaseState::looked`] or [`LeaseState::failed`].
+    /// Read the lease, then call [`LeaseState::observe`] or [`LeaseState::failed`].
     Look,
     /// Write this lease: create it if it has no resourceVersion, otherwise replace that version. Then call
     /// [`LeaseState::wrote`] or [`LeaseState::failed`].
@@ -135,7 +135,7 @@ impl LeaseState {
         Self {
             contender,
             lease: None,
-            looked: None,
+            observed_at: None,
             seen: None,
             led: None,
             renewed: None,
@@ -145,13 +145,19 @@ impl LeaseState {
     }
 
     /// Records the lease that was read. `at` is when the answer arrived, not when the request was sent.
-    pub fn looked(&mut self, lease: Option<Lease>, at: Instant) {
+    pub fn observe(&mut self, lease: Option<Lease>, at: Instant) {
         if let Some(lease) = &lease {
             self.see(lease, at);
         }
         self.lease = lease;
-        self.looked = Some(at);
+        self.observed_at = Some(at);
         self.pause = None;
+    }
+
+    /// The former name of [`Self::observe`].
+    #[deprecated(note = "use `observe`")]
+    pub fn looked(&mut self, lease: Option<Lease>, at: Instant) {
+        self.observe(lease, at);
     }
 
     /// Records a successful own write; this is the new lease. `sent` is a time before the request was sent.
@@ -159,7 +165,7 @@ impl LeaseState {
         self.see(&lease, sent);
         self.renewed = self.seen.as_ref().and_then(|seen| seen.record.renewed);
         self.lease = Some(lease);
-        self.looked = Some(sent);
+        self.observed_at = Some(sent);
         self.led = Some(sent);
         self.pause = None;
         self.is_away = false;
@@ -168,7 +174,7 @@ impl LeaseState {
     /// An attempt that started at `began` has failed, or its result is unknown.
     pub fn failed(&mut self, failed: Failed, began: Instant) {
         let retry = self.contender.timing.retry();
-        self.looked = None;
+        self.observed_at = None;
         // A leader writes nothing until it has an answer, so it retries soon after the first failure.
         let is_first = self.led.is_some() && !self.is_away;
         self.pause = Some(match failed {
@@ -179,8 +185,14 @@ impl LeaseState {
     }
 
     /// The lease has changed, so the last read may be outdated.
+    pub fn invalidate(&mut self) {
+        self.observed_at = None;
+    }
+
+    /// The former name of [`Self::invalidate`].
+    #[deprecated(note = "use `invalidate`")]
     pub fn news(&mut self) {
-        self.looked = None;
+        self.invalidate();
     }
 
     /// Until when this process can act as the leader, unless the lease is renewed; none if it never was the leader.
@@ -245,7 +257,7 @@ impl LeaseState {
         if self.holder() != Some(&self.contender.identity) {
             return Some(Loss::Taken(self.holder().unwrap_or_default().to_owned()));
         }
-        if self.looked.is_some() && self.lease.is_none() && (self.is_away || now >= deadline) {
+        if self.observed_at.is_some() && self.lease.is_none() && (self.is_away || now >= deadline) {
             return Some(Loss::Deleted);
         }
         if now >= deadline + LONGEST_OUTAGE {
@@ -337,7 +349,7 @@ pub fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
         let deadline = state.acts_until(now);
         return Step::Wait(deadline.map_or(pause, |deadline| deadline.min(pause)));
     }
-    let Some(looked) = state.looked else {
+    let Some(observed_at) = state.observed_at else {
         return Step::Look;
     };
     if let Some(led) = state.led {
@@ -351,7 +363,7 @@ pub fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
     let Some(free) = state.free_at().filter(|free| now < *free) else {
         return Step::Write(state.mine(wall));
     };
-    let due = looked + timing.retry();
+    let due = observed_at + timing.retry();
     if now < due {
         Step::Wait(due.min(free))
     } else {

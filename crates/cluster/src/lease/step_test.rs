@@ -75,18 +75,18 @@ fn does(history: &[(f64, On)], at: f64) -> Does {
         let when = base + secs(*when);
         match *on {
             On::Read(holder, version, promised) => {
-                state.looked(Some(lease(holder, version, promised)), when);
+                state.observe(Some(lease(holder, version, promised)), when);
             }
             On::Earlier(version) => {
                 let mut earlier = lease("me", version, 10);
                 earlier.spec.as_mut().unwrap().renew_time = Some(MicroTime(wall(-2)));
-                state.looked(Some(earlier), when);
+                state.observe(Some(earlier), when);
             }
-            On::None => state.looked(None, when),
+            On::None => state.observe(None, when),
             On::Wrote(version) => state.wrote(lease("me", version, 10), when),
             On::Raced => state.failed(Failed::Raced, when),
             On::Outage => state.failed(Failed::Outage, when),
-            On::News => state.news(),
+            On::News => state.invalidate(),
         }
     }
     match step(&state, base + secs(at), wall(5)) {
@@ -354,7 +354,7 @@ fn written(state: &LeaseState, now: Instant, at: Timestamp) -> Lease {
 fn what_is_written() {
     let now = clock::monotonic();
     let mut state = LeaseState::new(contender("me"));
-    state.looked(None, now);
+    state.observe(None, now);
     let new = written(&state, now, wall(1));
     assert_eq!(new.metadata.name.as_deref(), Some("l"));
     assert_eq!(new.metadata.namespace.as_deref(), Some("n"));
@@ -365,7 +365,7 @@ fn what_is_written() {
     let mut old = lease("", "1", 1);
     old.metadata.labels = Some([("kept".to_owned(), "yes".to_owned())].into());
     let mut state = LeaseState::new(contender("me"));
-    state.looked(Some(old.clone()), now);
+    state.observe(Some(old.clone()), now);
     let taken = written(&state, now, wall(1));
     assert_eq!(taken.metadata, old.metadata);
     assert_eq!(spec(&taken).holder_identity.as_deref(), Some("me"));
@@ -386,7 +386,7 @@ fn what_is_written() {
     assert_eq!(spec(&released).holder_identity.as_deref(), Some(""));
     assert_eq!(spec(&released).lease_duration_seconds, Some(1));
     assert_eq!(spec(&released).lease_transitions, Some(4));
-    state.looked(Some(lease("other", "9", 10)), now);
+    state.observe(Some(lease("other", "9", 10)), now);
     assert_eq!(
         state.released(wall(3)),
         None,

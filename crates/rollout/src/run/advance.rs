@@ -239,9 +239,10 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
     };
     let list = &mut status.conditions;
     // If numbers are unknown for a moment, the message stays.
-    let says_so = stamp::find(list, RunCondition::Progressing)
-        .is_some_and(|told| told.status == state.as_str() && told.reason == reason.as_str());
-    if pass.view.is_settled || !says_so {
+    let is_set = stamp::find(list, RunCondition::Progressing).is_some_and(|condition| {
+        condition.status == state.as_str() && condition.reason == reason.as_str()
+    });
+    if pass.view.is_settled || !is_set {
         pass.stamp
             .set(list, RunCondition::Progressing, state, reason, message);
     }

@@ -143,10 +143,10 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
             RunReason::UpdateRunRolledBack,
             format!("{why}; {}", outcome(status)),
         ),
-        Verdict::Failed(trouble) => (
+        Verdict::Failed(problem) => (
             Status::False,
             RunReason::UpdateRunRollbackFailed,
-            format!("{why}; the rollback failed, too: {trouble}"),
+            format!("{why}; the rollback failed, too: {problem}"),
         ),
         other => return other,
     };
@@ -209,7 +209,7 @@ fn one(back: &Back<'_>, size: usize, stage: &mut StageStatus, plan: &mut RunPlan
         longest: room::message_of(pass.total),
     };
     let mut found = walk::go_on(&walk, back, stage, plan);
-    if let Some(why) = trouble(stage, &found) {
+    if let Some(why) = problem(stage, &found) {
         plan.moves.clear();
         fail_stage(pass.stamp, stage, &why);
         return Verdict::Failed(format!("stage {}, {why}", stage.stage_name));
@@ -223,7 +223,7 @@ fn one(back: &Back<'_>, size: usize, stage: &mut StageStatus, plan: &mut RunPlan
 }
 
 /// Why the rollback can't continue, if it can't.
-fn trouble(stage: &StageStatus, found: &Found) -> Option<String> {
+fn problem(stage: &StageStatus, found: &Found) -> Option<String> {
     if let Some((cluster, why)) = &found.changed {
         return Some(format!("cluster {cluster}: {why}"));
     }

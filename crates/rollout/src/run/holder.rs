@@ -34,19 +34,19 @@ pub fn holder<'a>(runs: &[&'a UpdateRun]) -> Option<&'a UpdateRun> {
 
 /// The runs that control their placement, or would. The last one does.
 fn contenders<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
-    let is_told = |run: &UpdateRun| run.spec.state == Some(RunState::Run);
+    let should_run = |run: &UpdateRun| run.spec.state == Some(RunState::Run);
     let mut open: Vec<&UpdateRun> = runs
         .iter()
         .copied()
         .filter(|run| run.metadata.deletion_timestamp.is_none())
         .filter(|run| is_initialized(run) && !is_over(run))
-        .filter(|run| is_begun(run) || is_told(run))
+        .filter(|run| is_begun(run) || should_run(run))
         .collect();
     // A started run that is stopped yields only to a run with state Run.
     open.sort_by_cached_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         let name = run.metadata.name.clone();
-        (is_told(run), !is_begun(run), created, name)
+        (should_run(run), !is_begun(run), created, name)
     });
     open
 }
@@ -58,7 +58,7 @@ fn is_begun(run: &UpdateRun) -> bool {
     };
     let stages = status.stages_status.iter().flatten();
     let mut stages = stages.chain(&status.deletion_stage_status);
-    let told = stamp::find(&status.conditions, RunCondition::Progressing);
-    told.is_some_and(|told| told.reason != RunReason::UpdateRunStopped.as_str())
+    let condition = stamp::find(&status.conditions, RunCondition::Progressing);
+    condition.is_some_and(|condition| condition.reason != RunReason::UpdateRunStopped.as_str())
         || stages.any(|stage| stage.start_time.is_some())
 }

@@ -86,7 +86,7 @@ impl Init {
 pub fn refuse(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let mut status = run.status.clone().unwrap_or_default();
     let reason = RunReason::UpdateRunInitializedFailed;
-    say(&mut status, run, (Status::False, reason, why), now);
+    set_initialized(&mut status, run, (Status::False, reason, why), now);
     status
 }
 
@@ -94,12 +94,12 @@ pub fn refuse(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 #[must_use]
 pub fn wait(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let mut status = run.status.clone().unwrap_or_default();
-    let told = (Status::Unknown, RunReason::UpdateRunInitializing, why);
-    say(&mut status, run, told, now);
+    let condition = (Status::Unknown, RunReason::UpdateRunInitializing, why);
+    set_initialized(&mut status, run, condition, now);
     status
 }
 
-fn say(
+fn set_initialized(
     status: &mut UpdateRunStatus,
     run: &UpdateRun,
     (how, reason, message): (Status, RunReason, &str),
@@ -133,7 +133,7 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             let clusters = status.policy_observed_cluster_count.unwrap_or_default();
             let message = format!("{clusters} cluster(s) in {} stage(s)", stages_of(&status));
             let reason = RunReason::UpdateRunInitializedSuccessfully;
-            say(&mut status, view.run, (Status::True, reason, &message), now);
+            set_initialized(&mut status, view.run, (Status::True, reason, &message), now);
             Init::Status(Box::new(status))
         }
     }

@@ -6,7 +6,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
 use super::pass::{Pass, Verdict};
-use super::stage::{finish, stand, under_way};
+use super::stage::{finish, mark_stopped, under_way};
 use super::stamp::{self, Stamp};
 use super::view::{RunBinding, RunPlan};
 use super::walk::{Found, is_open, is_started, note_time};
@@ -34,7 +34,7 @@ pub fn step(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Ver
             finish(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
             Verdict::Done
         }
-        (0, false) => stand(pass.stamp, stage),
+        (0, false) => mark_stopped(pass.stamp, stage),
         _ => {
             let doing = "Resources that are no longer placed are being removed";
             under_way(pass, stage, found, doing)

@@ -95,7 +95,7 @@ pub(super) fn step(
     }
     if stage.start_time.is_none() {
         if !pass.may_begin {
-            return stand(pass.stamp, stage);
+            return mark_stopped(pass.stamp, stage);
         }
         match tasks::before(pass.view, pass.stamp, stage, plan) {
             Err(why) => return break_off(pass.stamp, stage, &why),
@@ -151,7 +151,7 @@ pub(super) fn under_way(
         return Verdict::Moving { stage: name, found };
     }
     if found.under_way == 0 {
-        return stand(pass.stamp, stage);
+        return mark_stopped(pass.stamp, stage);
     }
     let reason = RunReason::StageUpdatingStopping;
     let message = "Waiting for clusters in progress";
@@ -168,7 +168,7 @@ fn after(
     plan: &mut RunPlan,
 ) -> Verdict {
     if !pass.may_begin {
-        return stand(pass.stamp, stage);
+        return mark_stopped(pass.stamp, stage);
     }
     let finished = stage.clusters.iter().filter_map(finished_at).max();
     let finished = finished.unwrap_or(pass.stamp.now);
@@ -206,8 +206,8 @@ fn wait(stamp: Stamp, stage: &mut StageStatus, for_what: Vec<String>) -> Verdict
     }
 }
 
-/// A stage in which nothing is in progress and nothing may start.
-pub(super) fn stand(stamp: Stamp, stage: &mut StageStatus) -> Verdict {
+/// Marks a stage as stopped: nothing is in progress and nothing may start.
+pub(super) fn mark_stopped(stamp: Stamp, stage: &mut StageStatus) -> Verdict {
     if stage.start_time.is_some()
         || stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
     {

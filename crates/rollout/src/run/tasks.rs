@@ -129,7 +129,7 @@ fn approval(
                     RunCondition::ApprovalRequestApproved,
                     Status::True,
                     RunReason::StageTaskApprovalRequestApproved,
-                    told(request),
+                    approval_message(request),
                 );
                 return Ok(None);
             }
@@ -183,7 +183,7 @@ fn answer(request: &ApprovalRequest) -> Option<bool> {
 }
 
 /// When it was approved, and by whom if that was recorded.
-fn told(request: &ApprovalRequest) -> String {
+fn approval_message(request: &ApprovalRequest) -> String {
     let status = request.status.as_ref();
     let by = status.and_then(|status| status.approved_by.as_deref());
     let at = status.and_then(|status| stamp::since(&status.conditions, RunCondition::Approved));

@@ -64,7 +64,7 @@ pub fn judge(
         if settled > now {
             return Judgement::Going(Some(settled));
         }
-        return Judgement::Failed(said(binding).to_owned());
+        return Judgement::Failed(pending_message(binding).to_owned());
     }
     if !late {
         return Judgement::Going(None);
@@ -78,7 +78,7 @@ pub fn judge(
     Judgement::Failed(format!(
         "not available {} after it was updated: {}",
         duration::show(after),
-        said(binding)
+        pending_message(binding)
     ))
 }
 
@@ -94,7 +94,7 @@ fn settled_at(binding: &RunBinding<'_>, kind: FailureKind, begun: Timestamp) -> 
 }
 
 /// The message in the conditions of a cluster that has not finished.
-pub fn said<'a>(binding: &RunBinding<'a>) -> &'a str {
+pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
     if binding.readiness == Readiness::Unreachable {
         return "the cluster is not reachable";
     }

@@ -9,7 +9,7 @@ use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_status::ready::Readiness;
 
 use super::stamp::{self, Stamp};
-use super::threshold::{Judgement, judge, said};
+use super::threshold::{Judgement, judge, pending_message};
 use super::view::{RunBinding, RunPlan, RunView, Version, is_fresh};
 
 /// A cluster that takes longer is reported.
@@ -246,7 +246,7 @@ fn follow(
                 found.unreachable += 1;
             }
             at.into_iter().for_each(|at| plan.wake(at));
-            note_time(walk.stamp, cluster, said(binding), plan, found);
+            note_time(walk.stamp, cluster, pending_message(binding), plan, found);
         }
     }
 }

@@ -11,7 +11,7 @@ use windlass_rollout::Readiness::{
     Failed, InProgress, Ready, ReadyAt, Refused, Unreachable, Withheld,
 };
 use windlass_rollout::{Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling};
-use windlass_status::processing::{Contact, Facts, has_timed_out, running_since, tell};
+use windlass_status::processing::{Contact, Facts, apply_timeout, has_timed_out, running_since};
 use windlass_status::{Digest, NewCondition};
 
 /// How many kinds of events there are.
@@ -241,7 +241,7 @@ impl World {
             generation: None,
             now: self.now,
         };
-        tell(&mut told, &facts);
+        apply_timeout(&mut told, &facts);
         binding.status = told;
     }
 

@@ -154,7 +154,7 @@ fn deployment(object: &Value, conditions: &Conditions<'_>) -> Verdict {
     let deadline = integer(object, "/spec/progressDeadlineSeconds").unwrap_or(NO_DEADLINE);
     let through = deadline == NO_DEADLINE
         || progressing().any(|c| c.status == "True" && c.reason == "NewReplicaSetAvailable");
-    let says_available = conditions.find("Available", "True").is_some();
+    let reports_available = conditions.find("Available", "True").is_some();
     short(Reason::LessReplicas, "replicas exist", have, want)
         .or_else(|| {
             short(
@@ -176,7 +176,8 @@ fn deployment(object: &Value, conditions: &Conditions<'_>) -> Verdict {
         })
         .or_else(|| {
             let message = "it does not report that it is available";
-            (!says_available).then(|| Verdict::in_progress(Reason::DeploymentNotAvailable, message))
+            (!reports_available)
+                .then(|| Verdict::in_progress(Reason::DeploymentNotAvailable, message))
         })
         .unwrap_or_else(|| Verdict::current(format!("it is available, with {have} replicas")))
 }

@@ -35,12 +35,12 @@ pub async fn check(
             "placement {key} belongs to Addon {addon}: restore the Addon's earlier version and values, then: {then}"
         )]);
     }
-    let wish = Wish {
+    let proposal = Wish {
         placement: placement.clone(),
         exists,
         filter,
     };
-    let live = preview::read(hub, wish).await;
+    let live = preview::read(hub, proposal).await;
     let live =
         live.map_err(|error| vec![format!("reading the hub failed: {}", error.message())])?;
     let selection = live.selection.map_err(|error| {

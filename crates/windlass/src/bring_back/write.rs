@@ -9,7 +9,7 @@ use windlass_cluster::{ApiError, Discovery, Writer, clock};
 use windlass_plan::selection::sanitise::sanitise;
 
 use super::Object;
-use crate::cli::{Failure, say, words};
+use crate::cli::{Failure, api_failure, print_line};
 
 /// How often a change is tried again that met somebody else's.
 const TRIES: usize = 5;
@@ -39,11 +39,11 @@ pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
     for object in objects {
         let kind = kind_of(&discovery, object, true).await?;
         let done = put(hub, &kind, object).await;
-        let done =
-            done.map_err(|error| words(&format!("writing {} on the hub", object.id), &error))?;
+        let done = done
+            .map_err(|error| api_failure(&format!("writing {} on the hub", object.id), &error))?;
         match done {
-            Done::Created => say(&format!("created {} on the hub", object.id)),
-            Done::Replaced => say(&format!("replaced {} on the hub", object.id)),
+            Done::Created => print_line(&format!("created {} on the hub", object.id)),
+            Done::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
             Done::Unchanged => {}
         }
     }
@@ -73,7 +73,7 @@ async fn kind_of(
     let until = clock::monotonic() + ESTABLISHED;
     loop {
         let found = discovery.kind(&gvk).await;
-        match found.map_err(|error| words("listing the hub's kinds", &error))? {
+        match found.map_err(|error| api_failure("listing the hub's kinds", &error))? {
             Some(kind) => return Ok(kind),
             None if is_coming && clock::monotonic() < until => {
                 clock::sleep(Duration::from_millis(200)).await;

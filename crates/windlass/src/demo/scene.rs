@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use windlass_cluster::{ApiError, Writer, files};
 use windlass_sim::{Certificate, Node, Server, Workloads};
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::crds;
 
 const APP: &str = include_str!("../../../../docs/examples/app.yaml");
@@ -129,7 +129,8 @@ pub async fn place(hub: &Writer, image: &str) -> Result<(), Failure> {
         let applied = hub
             .apply_dyn(&ApiResource::from_gvk(&kind), &object, true)
             .await;
-        applied.map_err(|error: ApiError| words(&format!("applying {}", types.kind), &error))?;
+        applied
+            .map_err(|error: ApiError| api_failure(&format!("applying {}", types.kind), &error))?;
     }
     Ok(())
 }

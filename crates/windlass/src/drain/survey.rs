@@ -94,8 +94,8 @@ impl Stays {
         }
     }
 
-    /// For people: why, and what to do.
-    pub fn in_words(&self, cluster: &str) -> String {
+    /// The reason and the remedy, as a message for the user.
+    pub fn describe(&self, cluster: &str) -> String {
         let why = match &self.why {
             Why::Fixed => format!(
                 "names its clusters (PickFixed); remove {cluster} from its spec.policy.clusterNames, or use \
@@ -123,8 +123,8 @@ impl Stays {
     }
 }
 
-/// Looks at everything that is bound to a cluster.
-pub async fn look(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Survey, ApiError> {
+/// Inspects everything that is bound to a cluster.
+pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Survey, ApiError> {
     let mut survey = Survey::default();
     for binding in bound(hub.client(), Scope::Cluster, cluster).await? {
         let name = placement_of(&binding);
@@ -298,7 +298,7 @@ mod tests {
             Why::Back,
             Why::NotThere,
         ] {
-            let text = Stays::of("web", why).in_words("east");
+            let text = Stays::of("web", why).describe("east");
             assert!(text.contains("web") && text.contains("east"), "{text}");
         }
     }

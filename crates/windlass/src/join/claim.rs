@@ -10,7 +10,7 @@ use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::members::claims::hub_uid;
 use windlass_member::claim::{self, COPY, Claim};
 
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::endpoint;
 
 /// The hub that a cluster joins.
@@ -58,9 +58,10 @@ impl Joining {
     ) -> Result<Self, Failure> {
         let uid = hub_uid(hub).await;
         let known = hub.get::<MemberCluster>(None, cluster).await;
-        let known = known.map_err(|error| words("reading the MemberCluster", &error))?;
+        let known = known.map_err(|error| api_failure("reading the MemberCluster", &error))?;
         Ok(Self {
-            uid: uid.map_err(|error| words("reading the hub's namespace kube-system", &error))?,
+            uid: uid
+                .map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?,
             copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
             server: endpoint::of(&Files::from(kubeconfig).read()?)?.server,
             cluster: cluster.to_owned(),
@@ -69,10 +70,10 @@ impl Joining {
         })
     }
 
-    /// A line about what goes on.
-    pub fn say(&self, line: &str) {
+    /// Prints a progress line.
+    pub fn print_line(&self, line: &str) {
         if self.verbosity != Verbosity::Quiet {
-            say(line);
+            print_line(line);
         }
     }
 
@@ -138,7 +139,7 @@ impl Joining {
         let choice = self.choose(known.as_ref());
         match &choice {
             Choice::Ours | Choice::Take { copy: false } => {}
-            Choice::Take { copy: true } => self.tell_apart(hub).await?,
+            Choice::Take { copy: true } => self.assign_unique_name(hub).await?,
             Choice::Wait | Choice::Refuse(_) => {
                 return Err(ApiError::Conflict("another hub has claimed it".to_owned()));
             }
@@ -158,13 +159,13 @@ impl Joining {
         claim.put(member, read.as_ref(), Some(owner)).await?;
         if let (Choice::Take { .. }, Some(known)) = (choice, known) {
             let name = &self.cluster;
-            say(&format!("{name}: taken over from {}", known.whose()));
+            print_line(&format!("{name}: taken over from {}", known.whose()));
         }
         Ok(())
     }
 
-    /// Gives this hub a name that copies of it don't have; it goes by that before the cluster does.
-    async fn tell_apart(&mut self, hub: &Writer) -> Result<(), ApiError> {
+    /// Gives this hub a name that its copies don't have. The hub uses the name before the cluster does.
+    async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
         let copy = format!("{:016x}", clock::random());
         let mark = |cluster: &mut MemberCluster| cli::annotate(cluster, COPY, &copy);
         if cli::change(hub, None, &self.cluster, mark).await?.is_none() {

@@ -18,7 +18,7 @@ use windlass_render::revision::Record;
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which, at};
 use crate::bring_back::{self, Object, refused};
-use crate::cli::{Failure, say, words};
+use crate::cli::{Failure, api_failure, print_line};
 use crate::members::{Members, Use};
 use crate::recover::{Keeper, settle};
 
@@ -56,8 +56,8 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     .map_err(|problems| refused(&problems))?;
     bring_back::write(&hub, &objects).await?;
     let created = hub.create(&placement).await;
-    created.map_err(|error| words(&format!("creating placement {key}"), &error))?;
-    say(&format!(
+    created.map_err(|error| api_failure(&format!("creating placement {key}"), &error))?;
+    print_line(&format!(
         "created {} {key} on the hub",
         placement.kind_text()
     ));
@@ -74,12 +74,12 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
         let names: Vec<&str> = of.iter().map(|orphan| orphan.cluster.as_str()).collect();
         names.join(", ")
     };
-    say(&format!(
+    print_line(&format!(
         "placement {key} now manages what runs on {}; nothing was changed there",
         names(&same)
     ));
     if !others.is_empty() {
-        say(&format!(
+        print_line(&format!(
             "other versions of it run on {}: to compare one, add its cluster to spec.policy.clusterNames of the \
              placement, then run windlass recover {key}",
             names(&others)
@@ -92,7 +92,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
 async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(), Failure> {
     let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
-    let found = found.map_err(|error| words("reading the placement", &error))?;
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
     if found.is_some() {
         return Err(format!(
             "placement {key} exists, but does not select cluster {cluster}; change it to select the cluster: the hub \
@@ -105,7 +105,7 @@ async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(),
         return Ok(());
     }
     let namespace = hub.get::<Namespace>(None, &key.namespace).await;
-    match namespace.map_err(|error| words("reading the placement's namespace", &error))? {
+    match namespace.map_err(|error| api_failure("reading the placement's namespace", &error))? {
         Some(_) => Ok(()),
         None => Err(format!(
             "the namespace of placement {key} does not exist on the hub; to create it: kubectl create namespace {}",

@@ -17,7 +17,7 @@ use windlass_member::{Member, MemberOptions, Removal};
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which, at};
-use crate::cli::{Failure, say, words};
+use crate::cli::{Failure, api_failure, print_line};
 use crate::members::{Members, Use, list, unanswered};
 
 /// Requests in flight at once.
@@ -30,27 +30,27 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.among(&found)?;
-    say(&announced(orphan));
+    print_line(&announced(orphan));
     if !yes && !agreed()? {
-        say("nothing was changed");
+        print_line("nothing was changed");
         return Ok(());
     }
     let client = members.connect(&orphan.cluster, Use::Write).await?;
-    let news = Arc::new(Notify::new());
-    let tell = Arc::clone(&news);
+    let changed = Arc::new(Notify::new());
+    let notifier = Arc::clone(&changed);
     let member = Member::start(MemberOptions {
         cluster: orphan.cluster.clone(),
         client,
         gate: Gate::default(),
-        wake: Arc::new(move |_: &str, _: Duration| tell.notify_one()),
+        wake: Arc::new(move |_: &str, _: Duration| notifier.notify_one()),
         concurrency: CONCURRENCY,
     });
     let until = clock::monotonic() + which.timeout;
-    let result = remove(&member, orphan, &news, until).await;
+    let result = remove(&member, orphan, &changed, until).await;
     member.stop();
     result?;
     delete_bindings(&hub, orphan).await?;
-    say(&format!(
+    print_line(&format!(
         "{} was deleted from cluster {}",
         orphan.name, orphan.cluster
     ));
@@ -62,7 +62,7 @@ async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     let Some(placement) = &orphan.placement else {
         return Ok(());
     };
-    let failed = |error: &ApiError| words("deleting the remaining binding", error);
+    let failed = |error: &ApiError| api_failure("deleting the remaining binding", error);
     let api: Api<Binding> = api_in(hub.client().clone(), &placement.namespace);
     let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
     let bindings = list(&api, Some(&label)).await;
@@ -96,7 +96,7 @@ fn agreed() -> Result<bool, Failure> {
     if !input.is_terminal() {
         return Err("nothing was changed; without a terminal, confirm with --yes".into());
     }
-    say("Continue? (yes/no)");
+    print_line("Continue? (yes/no)");
     let mut answer = String::new();
     input.lock().read_line(&mut answer)?;
     Ok(matches!(answer.trim(), "y" | "yes"))
@@ -105,7 +105,7 @@ fn agreed() -> Result<bool, Failure> {
 async fn remove(
     member: &Member,
     orphan: &Orphan,
-    news: &Notify,
+    changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {
     let placement = orphan.placement.clone();
@@ -121,7 +121,7 @@ async fn remove(
             Removal::Failed(error) => return Err(unanswered(&orphan.cluster, &error).into()),
             Removal::Waiting { for_what, retry } => {
                 if for_what != reported {
-                    say(&format!("waiting for {}", for_what.join(", ")));
+                    print_line(&format!("waiting for {}", for_what.join(", ")));
                     reported = for_what;
                 }
                 retry.unwrap_or(PERIOD)
@@ -136,7 +136,7 @@ async fn remove(
         }
         tokio::select! {
             biased;
-            () = news.notified() => {}
+            () = changed.notified() => {}
             () = clock::sleep(wait) => {}
         }
     }

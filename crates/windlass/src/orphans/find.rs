@@ -18,7 +18,7 @@ use windlass_plan::cluster::is_push;
 use windlass_plan::works::names::placements_of;
 use windlass_render::revision::text_of;
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::members::{self, Members, Use, claimed_by_another, unanswered};
 
 /// Clusters that are asked at once.
@@ -103,7 +103,8 @@ pub async fn find(
         }
     }
     let uid = hub_uid(hub).await;
-    let uid = uid.map_err(|error| words("reading the hub's namespace kube-system", &error))?;
+    let uid =
+        uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
     let (bound, lost) = bound(hub.client()).await?;
     let bound = Arc::new(bound);
     let places = Arc::new(Semaphore::new(AT_ONCE));
@@ -165,11 +166,12 @@ async fn bound(hub: &Client) -> Result<(Bound, Vec<Idle>), Failure> {
     for scope in Scope::BOTH {
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
         let all = members::list(&api, None).await;
-        let all = all.map_err(|error| words("reading the bindings", &error))?;
+        let all = all.map_err(|error| api_failure("reading the bindings", &error))?;
         // Read after the bindings: a placement is created before them.
         let placements: Api<Placement> = Api::all_with(hub.clone(), &scope);
         let placements = members::list_metadata(&placements).await;
-        let placements = placements.map_err(|error| words("reading the placements", &error))?;
+        let placements =
+            placements.map_err(|error| api_failure("reading the placements", &error))?;
         let known: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
         for binding in all {
             let Some(placement) = windlass_plan::owner::placement_of(&binding) else {

@@ -25,7 +25,7 @@ pub fn of(deleting: &Deleting) -> String {
          {strategy}.",
         deleting.since.0
     );
-    text.extend(deleting.condition.as_ref().map(said));
+    text.extend(deleting.condition.as_ref().map(condition_line));
     text.push_str("\nCLUSTERS\n");
     if deleting.clusters.is_empty() {
         text.push_str("no cluster has any of its objects any more\n");
@@ -55,7 +55,7 @@ pub fn of(deleting: &Deleting) -> String {
 }
 
 /// A condition, on a line of its own.
-pub(super) fn said(condition: &Condition) -> String {
+pub(super) fn condition_line(condition: &Condition) -> String {
     format!(
         "{}={} ({}): {}\n",
         condition.type_,

@@ -35,7 +35,7 @@ pub fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     for warning in warnings {
         let _ = writeln!(text, "warning: {}", line(warning));
     }
-    text.extend(preview.scheduled.as_ref().map(ending::said));
+    text.extend(preview.scheduled.as_ref().map(ending::condition_line));
     if let Some(deleting) = &preview.deleting {
         text.push_str(&ending::of(deleting));
     }
@@ -88,7 +88,7 @@ fn of_decided(decided: &Decided, all: bool) -> String {
         };
     }
     text.push_str("\nSTATUS AT THE END\n");
-    text.extend(decided.conditions.iter().map(ending::said));
+    text.extend(decided.conditions.iter().map(ending::condition_line));
     text
 }
 

@@ -30,21 +30,21 @@ use super::kept::{Kept, choose, name_of};
 use super::wanted::{content, index_of};
 use super::{agent, earlier};
 use crate::bring_back::{self, Object, refused};
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::members::{Members, Use};
 
 /// How often a change is tried again that met somebody else's.
 const TRIES: usize = 5;
-/// How long the hub gets to find out by itself that it has what a cluster has.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// How long the hub may take to detect that it has the same version as a cluster.
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Has the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `patience` for each
+/// Has the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for each
 /// group of clusters. A cluster that somebody has `chosen` does not wait for the others.
 pub async fn hubs(
     hub: &Writer,
     all: &[Kept],
     chosen: bool,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<(), Failure> {
     let mut failed = false;
     for (placement, mut kept) in by_placement(all) {
@@ -52,9 +52,9 @@ pub async fn hubs(
         let terms = Terms::read(hub.client(), &placement).await?;
         if terms.type_ == RolloutStrategyType::External && !chosen {
             let back = earlier::find(hub.client(), &placement, &kept).await;
-            let back = back.map_err(|error| words("reading resource snapshots", &error))?;
+            let back = back.map_err(|error| api_failure("reading resource snapshots", &error))?;
             for back in &back {
-                say(&back.explain(&placement));
+                print_line(&back.explain(&placement));
             }
             failed |= !back.is_empty();
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
@@ -65,7 +65,7 @@ pub async fn hubs(
             let free = if chosen {
                 rest.len()
             } else {
-                followed.free(rest, &terms, patience).await?
+                followed.free(rest, &terms, timeout).await?
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
             if marked == 0 && free > 0 && tries < TRIES {
@@ -76,12 +76,12 @@ pub async fn hubs(
             }
             tries = 0;
             let (now, later) = rest.split_at(marked);
-            let until = clock::monotonic() + patience;
+            let until = clock::monotonic() + timeout;
             let clusters = in_short(now);
-            let stands = followed.available(&clusters, &terms, until).await?;
-            let all = stands.iter().all(|stand| *stand == Stand::Known);
-            for (Keeper { cluster, .. }, stand) in clusters.iter().zip(stands) {
-                say(&reported(&placement, cluster, stand));
+            let states = followed.available(&clusters, &terms, until).await?;
+            let all = states.iter().all(|state| *state == ClusterState::Known);
+            for (Keeper { cluster, .. }, state) in clusters.iter().zip(states) {
+                print_line(&reported(&placement, cluster, state));
             }
             rest = later;
             if marked == 0 || !all {
@@ -90,7 +90,7 @@ pub async fn hubs(
             }
         }
         if !rest.is_empty() {
-            say(&unchanged(&placement, rest));
+            print_line(&unchanged(&placement, rest));
         }
     }
     if failed {
@@ -99,15 +99,15 @@ pub async fn hubs(
     Ok(())
 }
 
-fn reported(placement: &ObjectKey, cluster: &str, stand: Stand) -> String {
+fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
     let has = format!("cluster {cluster} has the hub's version of placement {placement}");
-    match stand {
-        Stand::Known => has,
-        Stand::Coming => format!("{has}, which is not available there yet"),
-        Stand::Failed(why) => {
+    match state {
+        ClusterState::Known => has,
+        ClusterState::Coming => format!("{has}, which is not available there yet"),
+        ClusterState::Failed(why) => {
             format!("cluster {cluster} gets the hub's version of placement {placement}, but: {why}")
         }
-        Stand::Waits => late(cluster, placement),
+        ClusterState::Waits => late(cluster, placement),
     }
 }
 
@@ -138,8 +138,8 @@ struct Terms {
 impl Terms {
     async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
         let found = live(hub, placement).await;
-        let found =
-            found.map_err(|error| words(&format!("reading placement {placement}"), &error))?;
+        let found = found
+            .map_err(|error| api_failure(&format!("reading placement {placement}"), &error))?;
         let strategy = found.and_then(|placement| placement.spec.strategy);
         let type_ = rollout_type(strategy.as_ref());
         let rolling = strategy.and_then(|strategy| strategy.rolling_update);
@@ -188,7 +188,7 @@ pub async fn clusters(
         bring_back::write(hub, objects).await?;
         settle(hub, placement, &in_short(kept), objects, &filter, until).await?;
         let names: Vec<&str> = kept.iter().map(|kept| kept.cluster()).collect();
-        say(&format!(
+        print_line(&format!(
             "the hub now has the version of placement {placement} that runs on {}; nothing was changed there",
             names.join(", ")
         ));
@@ -300,11 +300,11 @@ pub async fn settle(
 ) -> Result<(), Failure> {
     let followed = Followed::start(hub.client(), placement);
     loop {
-        let patient = until.min(clock::monotonic() + PATIENCE);
-        let stands = followed.settled(clusters, patient).await?;
-        let waiting = clusters.iter().zip(stands);
+        let detection_deadline = until.min(clock::monotonic() + DETECTION_TIMEOUT);
+        let states = followed.settled(clusters, detection_deadline).await?;
+        let waiting = clusters.iter().zip(states);
         let waiting: Vec<&Keeper> = waiting
-            .filter(|(_, stand)| *stand == Stand::Waits)
+            .filter(|(_, state)| *state == ClusterState::Waits)
             .map(|(keeper, _)| keeper)
             .collect();
         let Some(first) = waiting.first() else {
@@ -337,7 +337,7 @@ async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
         let api = api_in::<Binding>(hub.client().clone(), &kept.placement.namespace);
         let live = api.get_opt(&kept.binding.name_any()).await;
         let failed =
-            |error: &ApiError| words(&format!("updating {}", name_of(&kept.binding)), error);
+            |error: &ApiError| api_failure(&format!("updating {}", name_of(&kept.binding)), error);
         let live = live.map_err(ApiError::from_kube);
         let Some(mut live) = live.map_err(|error| failed(&error))? else {
             continue;
@@ -354,9 +354,9 @@ async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
     Ok(all.len())
 }
 
-/// How a cluster stands that kept a version.
+/// The state of a cluster that kept a version.
 #[derive(Debug, PartialEq, Eq)]
-enum Stand {
+enum ClusterState {
     /// It keeps it still.
     Waits,
     /// It has a version that the hub knows.
@@ -367,7 +367,7 @@ enum Stand {
     Failed(String),
 }
 
-impl Stand {
+impl ClusterState {
     /// By what the cluster's binding says.
     fn of(binding: Option<&Binding>, record: &str) -> Self {
         let kept = binding.and_then(kept_record);
@@ -395,15 +395,15 @@ impl Stand {
 /// The bindings of a placement, as they change.
 struct Followed {
     cache: Cache<Binding>,
-    news: Arc<Notify>,
+    changed: Arc<Notify>,
 }
 
 impl Followed {
     fn start(hub: &Client, placement: &ObjectKey) -> Self {
-        let news = Arc::new(Notify::new());
-        let tell = Arc::clone(&news);
+        let changed = Arc::new(Notify::new());
+        let notifier = Arc::clone(&changed);
         let options = CacheOptions {
-            on_change: Arc::new(move |_| tell.notify_one()),
+            on_change: Arc::new(move |_| notifier.notify_one()),
             ..Default::default()
         };
         let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
@@ -411,7 +411,7 @@ impl Followed {
         let api = api_in(hub.clone(), &placement.namespace);
         Self {
             cache: Cache::start("recover", api, only, options),
-            news,
+            changed,
         }
     }
 
@@ -426,11 +426,20 @@ impl Followed {
     ///
     /// # Errors
     /// When the bindings may not be watched.
-    async fn settled(&self, clusters: &[Keeper], until: Instant) -> Result<Vec<Stand>, Failure> {
-        let stand = |of: &Keeper| Stand::of(self.binding(&of.cluster).as_deref(), &of.record);
-        let look = || clusters.iter().map(stand).collect::<Vec<_>>();
-        self.when(look, |stands| !stands.contains(&Stand::Waits), until)
-            .await
+    async fn settled(
+        &self,
+        clusters: &[Keeper],
+        until: Instant,
+    ) -> Result<Vec<ClusterState>, Failure> {
+        let state =
+            |of: &Keeper| ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record);
+        let check = || clusters.iter().map(state).collect::<Vec<_>>();
+        self.when(
+            check,
+            |states| !states.contains(&ClusterState::Waits),
+            until,
+        )
+        .await
     }
 
     /// As [`Self::settled`], once what they got is available.
@@ -439,21 +448,21 @@ impl Followed {
         clusters: &[Keeper],
         terms: &Terms,
         until: Instant,
-    ) -> Result<Vec<Stand>, Failure> {
-        let stand = |of: &Keeper| {
+    ) -> Result<Vec<ClusterState>, Failure> {
+        let state = |of: &Keeper| {
             let binding = self.binding(&of.cluster);
-            let stand = Stand::of(binding.as_deref(), &of.record);
+            let state = ClusterState::of(binding.as_deref(), &of.record);
             match binding.map(|binding| terms.readiness(&binding)) {
-                Some(Readiness::Ready) | None => stand,
-                Some(_) if stand == Stand::Known => Stand::Coming,
-                Some(_) => stand,
+                Some(Readiness::Ready) | None => state,
+                Some(_) if state == ClusterState::Known => ClusterState::Coming,
+                Some(_) => state,
             }
         };
-        let look = || clusters.iter().map(stand).collect::<Vec<_>>();
-        let is_over = |stands: &Vec<Stand>| {
-            !stands.contains(&Stand::Waits) && !stands.contains(&Stand::Coming)
+        let check = || clusters.iter().map(state).collect::<Vec<_>>();
+        let is_over = |states: &Vec<ClusterState>| {
+            !states.contains(&ClusterState::Waits) && !states.contains(&ClusterState::Coming)
         };
-        self.when(look, is_over, until).await
+        self.when(check, is_over, until).await
     }
 
     /// How many of the clusters that keep a version may be changed now: none if too many others are unavailable, and stay
@@ -462,9 +471,9 @@ impl Followed {
         &self,
         rest: &[&Kept],
         terms: &Terms,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<usize, Failure> {
-        let look = || {
+        let check = || {
             if !self.cache.is_synced() {
                 return 0;
             }
@@ -493,30 +502,30 @@ impl Followed {
                 .max(1)
                 .saturating_sub(unavailable.count())
         };
-        let until = clock::monotonic() + patience;
-        self.when(look, |free| *free > 0, until).await
+        let until = clock::monotonic() + timeout;
+        self.when(check, |free| *free > 0, until).await
     }
 
-    /// What there is to see, once that is enough or the time is up.
+    /// Returns the result of `check` once it is enough or the time is up.
     async fn when<T>(
         &self,
-        look: impl Fn() -> T,
+        check: impl Fn() -> T,
         is_enough: impl Fn(&T) -> bool,
         until: Instant,
     ) -> Result<T, Failure> {
         loop {
-            let seen = look();
+            let seen = check();
             if is_enough(&seen) || clock::monotonic() >= until {
                 return Ok(seen);
             }
-            // Who watches in vain hears no news.
-            let next = until.min(clock::monotonic() + PATIENCE);
+            // A failed watch sends no notification, so check it regularly.
+            let next = until.min(clock::monotonic() + DETECTION_TIMEOUT);
             if let Some(error) = self.cache.failure().filter(|error| !error.is_outage()) {
-                return Err(words("watching the bindings", &error));
+                return Err(api_failure("watching the bindings", &error));
             }
             tokio::select! {
                 biased;
-                () = self.news.notified() => {}
+                () = self.changed.notified() => {}
                 () = clock::sleep_until(next) => {}
             }
         }
@@ -541,7 +550,7 @@ mod tests {
         let of = |conditions: serde_json::Value| {
             let mut binding = kept("east", "d/u/5/h", "UnknownVersion").binding;
             binding.status = serde_json::from_value(json!({ "conditions": conditions })).unwrap();
-            Stand::of(Some(&binding), "d/u/5/h")
+            ClusterState::of(Some(&binding), "d/u/5/h")
         };
         let condition = |type_: &str, status: &str, message: &str| {
             json!({"type": type_, "status": status, "reason": "R", "message": message,
@@ -551,17 +560,17 @@ mod tests {
             let message = format!("The cluster keeps what it records as {record}");
             json!([condition("VersionKept", "True", &message)])
         };
-        assert_eq!(Stand::of(None, "d/u/5/h"), Stand::Waits);
-        assert_eq!(of(json!([])), Stand::Waits, "it is new");
-        assert_eq!(of(record("d/u/5/h")), Stand::Waits);
-        assert!(matches!(of(record("e/u/6/i")), Stand::Failed(_)));
+        assert_eq!(ClusterState::of(None, "d/u/5/h"), ClusterState::Waits);
+        assert_eq!(of(json!([])), ClusterState::Waits, "it is new");
+        assert_eq!(of(record("d/u/5/h")), ClusterState::Waits);
+        assert!(matches!(of(record("e/u/6/i")), ClusterState::Failed(_)));
         let applied = |status| {
             json!([
                 condition("WorkSynchronized", "True", ""),
                 condition("Applied", status, "why")
             ])
         };
-        assert_eq!(of(applied("True")), Stand::Known);
-        assert_eq!(of(applied("False")), Stand::Failed("why".to_owned()));
+        assert_eq!(of(applied("True")), ClusterState::Known);
+        assert_eq!(of(applied("False")), ClusterState::Failed("why".to_owned()));
     }
 }

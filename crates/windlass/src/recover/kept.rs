@@ -11,7 +11,7 @@ use windlass_render::revision::{Record, Revision};
 use windlass_status::conditions::find;
 
 use super::Of;
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::members::list;
 
 /// A cluster that keeps a version of a placement.
@@ -81,7 +81,7 @@ pub async fn read(hub: &Client, of: &Of) -> Result<Vec<Kept>, Failure> {
                  windlass crds | kubectl apply --server-side -f -"
                         .into()
                 }
-                error => words("reading the bindings", &error),
+                error => api_failure("reading the bindings", &error),
             })?;
         all.extend(found.into_iter().filter_map(Kept::of));
     }

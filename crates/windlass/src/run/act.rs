@@ -14,7 +14,7 @@ use windlass_status::conditions;
 
 use super::view::{self, Phase, TaskState, View};
 use super::{FIELD_MANAGER, Which, is_under_way, text_of};
-use crate::cli::{self, Failure, say, words};
+use crate::cli::{self, Failure, api_failure, print_line};
 use crate::table::line;
 
 /// How often a change is tried again that met somebody else's.
@@ -33,10 +33,10 @@ pub async fn stop(of: &Which) -> Result<(), Failure> {
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
     match stopping(&run)? {
-        Step::Nothing(why) => say(&why),
+        Step::Nothing(why) => print_line(&why),
         Step::To(state) => {
             set_state(&hub, &run, state).await?;
-            say(&format!(
+            print_line(&format!(
                 "{} is being stopped: it starts no more clusters, and waits for those in progress\nTo check it: \
                  windlass run show {}{flags}\nTo resume it: windlass run resume {1}{flags}",
                 text_of(&of.key()),
@@ -71,12 +71,12 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
     match resuming(&run)? {
-        Step::Nothing(why) => say(&why),
+        Step::Nothing(why) => print_line(&why),
         Step::To(state) => {
             let others = others(&hub, &run).await;
             set_state(&hub, &run, state).await?;
             for other in others {
-                say(&format!(
+                print_line(&format!(
                     "{other} of the same placement is in progress; it ends, because {} takes over",
                     of.run
                 ));
@@ -85,7 +85,7 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
                 RunState::Stop => "resumes",
                 _ => "starts",
             };
-            say(&format!(
+            print_line(&format!(
                 "{} {did}\nTo follow it: windlass run watch {}{flags}",
                 text_of(&of.key()),
                 of.run
@@ -156,7 +156,7 @@ async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(),
         Err(ApiError::Conflict(_)) => Err(
             "somebody else has just changed the run's state; check the run and try again".into(),
         ),
-        Err(error) => Err(words("changing the run's state", &error)),
+        Err(error) => Err(api_failure("changing the run's state", &error)),
     }
 }
 
@@ -185,7 +185,7 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
             .into());
         }
         let Some(patch) = approval(&live, clock::now()) else {
-            say(&format!(
+            print_line(&format!(
                 "stage {stage} is already approved; the hub continues in a moment"
             ));
             return Ok(());
@@ -198,10 +198,10 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
             Ok(answer) => {
                 let by = answer.data.pointer("/status/approvedBy");
                 let by = by.and_then(Value::as_str);
-                say(&approved(&stage, &request, by));
+                print_line(&approved(&stage, &request, by));
                 if view.state == Phase::Stopped {
                     let flags = of.at.flags();
-                    say(&format!(
+                    print_line(&format!(
                         "The run is stopped: the approval takes effect when you resume it (windlass run resume \
                          {}{flags})",
                         of.run
@@ -210,7 +210,7 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
                 return Ok(());
             }
             Err(ApiError::Conflict(_)) => {}
-            Err(error) => return Err(words("approving", &error)),
+            Err(error) => return Err(api_failure("approving", &error)),
         }
     }
     Err(format!("approval request {request} keeps changing").into())
@@ -227,7 +227,7 @@ fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
 async fn read_request(hub: &Writer, of: &Which, name: &str) -> Result<ApprovalRequest, Failure> {
     let api = api_in::<ApprovalRequest>(hub.client().clone(), &of.at.namespace);
     let found = api.get_opt(name).await.map_err(ApiError::from_kube);
-    let found = found.map_err(|error| words("reading the approval request", &error))?;
+    let found = found.map_err(|error| api_failure("reading the approval request", &error))?;
     found.ok_or_else(|| {
         format!(
             "there is no approval request {name} yet. The hub creates it; try again in a moment"

@@ -166,7 +166,7 @@ fn tasks(run: &View, flags: &Flags, now: Timestamp) -> String {
     let mut rows = vec![cells(["TASK", "STATE", "DETAILS"])];
     for stage in &run.stages {
         for task in &stage.tasks {
-            let (state, details) = task_in_words(run, stage, task, flags, now);
+            let (state, details) = describe_task(run, stage, task, flags, now);
             let what = match (task.type_, &task.wait_time) {
                 (TaskType::Approval, _) => "approval".to_owned(),
                 (TaskType::TimedWait, None) => "wait".to_owned(),
@@ -179,7 +179,7 @@ fn tasks(run: &View, flags: &Flags, now: Timestamp) -> String {
     table(&rows)
 }
 
-fn task_in_words(
+fn describe_task(
     run: &View,
     stage: &Stage,
     task: &Task,

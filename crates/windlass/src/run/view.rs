@@ -233,7 +233,7 @@ impl ClusterState {
 pub fn of(run: &UpdateRun) -> View {
     let empty = UpdateRunStatus::default();
     let status = run.status.as_ref().unwrap_or(&empty);
-    let (state, telling) = phase(run, status);
+    let (state, deciding) = phase(run, status);
     let mut stages: Vec<Stage> = status
         .stages_status
         .iter()
@@ -267,8 +267,8 @@ pub fn of(run: &UpdateRun) -> View {
             .filter(|index| !index.is_empty()),
         state,
         ended: has_ended(status),
-        message: telling.map(|c| c.message.clone()).unwrap_or_default(),
-        since: telling.map(|c| c.last_transition_time.clone()),
+        message: deciding.map(|c| c.message.clone()).unwrap_or_default(),
+        since: deciding.map(|c| c.last_transition_time.clone()),
         stage,
         stages_total,
         counts,
@@ -338,10 +338,10 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
         _ => {}
     }
     let Some(progressing) = progressing else {
-        let is_told = run.spec.state.unwrap_or_default() == RunState::Run;
+        let should_run = run.spec.state.unwrap_or_default() == RunState::Run;
         return match initialized.map(conditions::status) {
             None => (Phase::Pending, None),
-            Some(Status::True) if is_told => (Phase::Starting, initialized),
+            Some(Status::True) if should_run => (Phase::Starting, initialized),
             Some(Status::True) => (Phase::Initialized, initialized),
             Some(_) => (Phase::Initializing, initialized),
         };
@@ -351,23 +351,23 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
 
 /// How a run goes that was begun. What it was told and has not looked at yet comes first.
 fn going(run: &UpdateRun, progressing: &Condition, is_back: bool) -> Phase {
-    let is_told = progressing.observed_generation < run.metadata.generation;
+    let should_run = progressing.observed_generation < run.metadata.generation;
     let is_stopped = is_reason(progressing, RunReason::UpdateRunStopped);
     match run.spec.state.unwrap_or_default() {
-        RunState::Stop if is_told && !is_stopped => return Phase::Stopping,
-        RunState::Run if is_told && is_stopped => return Phase::Starting,
+        RunState::Stop if should_run && !is_stopped => return Phase::Stopping,
+        RunState::Run if should_run && is_stopped => return Phase::Starting,
         _ => {}
     }
-    let words = [
+    let by_reason = [
         (RunReason::UpdateRunWaiting, Phase::Waiting),
         (RunReason::UpdateRunStuck, Phase::Stuck),
         (RunReason::UpdateRunStopping, Phase::Stopping),
         (RunReason::UpdateRunStopped, Phase::Stopped),
     ];
-    let said = words
+    let matched = by_reason
         .into_iter()
         .find(|(reason, _)| is_reason(progressing, *reason));
-    match said {
+    match matched {
         Some((_, phase)) => phase,
         None if is_back => Phase::RollingBack,
         None => Phase::Running,
@@ -394,7 +394,7 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, way: Way) -> Stage {
         skipped: count(&[ClusterState::Skipped]),
         total: clusters.len(),
     };
-    let (state, telling) = stage_state(stage);
+    let (state, deciding) = stage_state(stage);
     let name = match way {
         Way::Removal => "(removal)".to_owned(),
         _ => stage.stage_name.clone(),
@@ -402,8 +402,8 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, way: Way) -> Stage {
     Stage {
         name,
         state,
-        since: telling.map(|c| c.last_transition_time.clone()),
-        message: telling.map(|c| c.message.clone()).unwrap_or_default(),
+        since: deciding.map(|c| c.last_transition_time.clone()),
+        message: deciding.map(|c| c.message.clone()).unwrap_or_default(),
         counts,
         tasks: tasks(stage, status),
         clusters,
@@ -423,15 +423,15 @@ fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
     let Some(progressing) = progressing else {
         return (StageState::Pending, None);
     };
-    let words = [
+    let by_reason = [
         (RunReason::StageUpdatingWaiting, StageState::Waiting),
         (RunReason::StageUpdatingStopping, StageState::Stopping),
         (RunReason::StageUpdatingStopped, StageState::Stopped),
     ];
-    let said = words
+    let matched = by_reason
         .into_iter()
         .find(|(reason, _)| is_reason(progressing, *reason));
-    let state = said.map_or(StageState::Updating, |(_, state)| state);
+    let state = matched.map_or(StageState::Updating, |(_, state)| state);
     (state, Some(progressing))
 }
 
@@ -441,7 +441,7 @@ fn of_cluster(cluster: &ClusterStatus, way: Way) -> Cluster {
         find(list, RunCondition::Skipped).filter(|c| conditions::status(c) == Status::True);
     let ended = find(list, RunCondition::Succeeded);
     let started = find(list, RunCondition::Started);
-    let telling = skipped.or(ended).or(started);
+    let deciding = skipped.or(ended).or(started);
     let by_way = |forward, removal, back| match way {
         Way::Forward => forward,
         Way::Removal => removal,
@@ -465,9 +465,9 @@ fn of_cluster(cluster: &ClusterStatus, way: Way) -> Cluster {
     Cluster {
         name: cluster.cluster_name.clone(),
         state,
-        since: telling.map(|c| c.last_transition_time.clone()),
-        reason: telling.map(|c| c.reason.clone()).unwrap_or_default(),
-        message: telling.map(|c| c.message.clone()).unwrap_or_default(),
+        since: deciding.map(|c| c.last_transition_time.clone()),
+        reason: deciding.map(|c| c.reason.clone()).unwrap_or_default(),
+        message: deciding.map(|c| c.message.clone()).unwrap_or_default(),
     }
 }
 

@@ -12,7 +12,7 @@ use windlass_cluster::{Cache, clock};
 use super::view::{self, Phase, View};
 use super::{text, text_of};
 use crate::cli::Failure;
-use crate::follow::{self, Look};
+use crate::follow::{self, Progress};
 use crate::screen::{Output, Reader, Screen, Shown};
 use crate::table::line;
 
@@ -39,18 +39,18 @@ pub async fn follow(
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
-    let (tell, news) = watch::channel(());
-    let also = tell.clone();
+    let (notifier, changes) = watch::channel(());
+    let also = notifier.clone();
     let key = &about.key;
     let cache = follow::one("run", runs, &key.name, move |_| {
-        tell.send_replace(());
+        notifier.send_replace(());
     });
     // It says what clusters wait for. Who may not read it sees what the run says.
     let name = &about.placement.name;
     let placement = follow::one("placement", placements, name, move |_| {
         also.send_replace(());
     });
-    let followed = until_ended((&cache, &placement), about, news, Screen::here(output));
+    let followed = until_ended((&cache, &placement), about, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|run| text::progress(&view::of(&run)));
         let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
@@ -65,12 +65,12 @@ pub async fn follow(
 async fn until_ended(
     (cache, placements): (&Cache<UpdateRun>, &Cache<Placement>),
     about: &About,
-    news: watch::Receiver<()>,
+    changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
     let until = clock::monotonic() + FIRST;
     follow::first_answer(cache, "watching the run", until, Some("no answer")).await?;
-    let look = |screen: &mut Screen| {
+    let draw = |screen: &mut Screen| {
         let run = cache
             .get(&about.key)
             .ok_or_else(|| format!("{} has been deleted", text_of(&about.key)))?;
@@ -83,14 +83,14 @@ async fn until_ended(
             flags: &about.flags,
         };
         if screen.show(&shown, clock::now())? == Reader::Gone {
-            return Ok(Look::Over);
+            return Ok(Progress::Over);
         }
         if view.ended {
-            return verdict(&view).map(|()| Look::Over);
+            return verdict(&view).map(|()| Progress::Over);
         }
-        Ok(Look::Open)
+        Ok(Progress::Open)
     };
-    follow::on_screen(news, screen, look).await
+    follow::on_screen(changes, screen, draw).await
 }
 
 /// What a run that has ended means for whoever waited for it.

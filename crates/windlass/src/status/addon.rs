@@ -11,7 +11,7 @@ use windlass_status::{clock, duration};
 
 use super::component::Summary;
 use super::placement::{reason, state};
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::table::{cells, line, table};
 
 /// All of them, by name.
@@ -24,7 +24,7 @@ pub async fn list(client: &Client) -> Result<Vec<Addon>, Failure> {
         .list(&ListParams::default())
         .await
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the Addons", &error))?;
+        .map_err(|error| api_failure("reading the Addons", &error))?;
     Ok(list.items)
 }
 
@@ -38,7 +38,7 @@ pub async fn get(client: &Client, name: &str) -> Result<Addon, Failure> {
         .get_opt(name)
         .await
         .map_err(ApiError::from_kube)
-        .map_err(|error| words("reading the Addon", &error))?;
+        .map_err(|error| api_failure("reading the Addon", &error))?;
     found.ok_or_else(|| {
         format!("there is no Addon {name}; to list all Addons: windlass status addons").into()
     })
@@ -99,7 +99,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> Result<String, Failure> {
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
         let ready = conditions.and_then(|list| find(list, "Ready"));
-        let trouble = ready.filter(|ready| ready.status != "True");
+        let problem = ready.filter(|ready| ready.status != "True");
         let version = status.and_then(|status| status.version.as_deref());
         rows.push(cells([
             &addon.name_any(),
@@ -109,7 +109,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> Result<String, Failure> {
             reason(ready),
             &waiting,
             &times_out,
-            &trouble.map_or_else(String::new, |ready| line(&ready.message)),
+            &problem.map_or_else(String::new, |ready| line(&ready.message)),
         ]));
     }
     Ok(table(&rows))

@@ -15,8 +15,8 @@ use windlass_status::health::{self, Health};
 use windlass_status::kstatus::Status;
 
 use super::clock::{Ends, Running};
-use super::target::Words;
-use crate::cli::{Failure, words};
+use super::target::KindNames;
+use crate::cli::{Failure, api_failure};
 use crate::table::{age, line};
 
 /// An object, and how it stands.
@@ -74,12 +74,12 @@ impl Ready {
 /// What to do about it.
 pub async fn read(
     client: &Client,
-    meant: &Words,
+    meant: &KindNames,
     namespace: &str,
     name: &str,
 ) -> Result<Value, Failure> {
     let kinds = Discovery::new(client.clone()).preferred().await;
-    let kinds = kinds.map_err(|error| words("listing the API server's kinds", &error))?;
+    let kinds = kinds.map_err(|error| api_failure("listing the API server's kinds", &error))?;
     let kind = meant.find(&kinds)?;
     let resource = &kind.resource;
     let namespace = match (kind.namespaced, namespace) {
@@ -96,7 +96,7 @@ pub async fn read(
         .get_opt(name)
         .await
         .map_err(ApiError::from_kube)
-        .map_err(|error| words(&format!("reading {} {key}", resource.kind), &error))?;
+        .map_err(|error| api_failure(&format!("reading {} {key}", resource.kind), &error))?;
     match found {
         Some(found) => {
             let mut found = serde_json::to_value(found)?;
@@ -159,11 +159,11 @@ impl Summary {
         };
         let why = self.why();
         let message = ready.map(|ready| line(&ready.message));
-        let said = message.filter(|said| {
-            !said.is_empty() && why.as_ref().is_none_or(|(_, why)| !why.contains(said))
+        let detail = message.filter(|detail| {
+            !detail.is_empty() && why.as_ref().is_none_or(|(_, why)| !why.contains(detail))
         });
         let mut lines: Vec<(&str, String)> = Vec::new();
-        lines.extend(said.map(|said| ("message", said)));
+        lines.extend(detail.map(|detail| ("message", detail)));
         lines.extend(why);
         match &self.clock {
             Some(clock) => lines.extend(clock_lines(clock, now)),
@@ -174,9 +174,9 @@ impl Summary {
             )),
         }
         text.push('\n');
-        for (what, said) in lines {
+        for (what, detail) in lines {
             // Writing to a string does not fail.
-            let _ = writeln!(text, "  {:<11} {said}", format!("{what}:"));
+            let _ = writeln!(text, "  {:<11} {detail}", format!("{what}:"));
         }
         text
     }
@@ -209,7 +209,7 @@ impl Summary {
             health: self.health.verdict.status.as_str(),
             why: self.why().map(|(_, why)| why),
             state: self.state.as_deref(),
-            ready: self.ready.as_ref().map(|ready| Stand {
+            ready: self.ready.as_ref().map(|ready| ConditionView {
                 condition: "Ready",
                 status: &ready.status,
                 reason: &ready.reason,
@@ -252,7 +252,7 @@ pub struct View<'a> {
     /// Null when it has no word for it.
     state: Option<&'a str>,
     #[serde(flatten)]
-    ready: Option<Stand<'a>>,
+    ready: Option<ConditionView<'a>>,
     /// Null while nothing is waited for.
     processing_since: Option<Time>,
     processing_digest: Option<&'a str>,
@@ -260,9 +260,9 @@ pub struct View<'a> {
     processing_deadline: Option<Time>,
 }
 
-/// The condition Ready, as those of placements are told.
+/// The Ready condition, in the same format as a placement's conditions.
 #[derive(Serialize)]
-struct Stand<'a> {
+struct ConditionView<'a> {
     condition: &'static str,
     status: &'a str,
     reason: &'a str,

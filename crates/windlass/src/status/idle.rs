@@ -14,7 +14,7 @@ use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_render::Placed;
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::members::list_metadata;
 
 /// Which placements are looked at.
@@ -77,6 +77,6 @@ where
     match found.map_err(ApiError::from_kube) {
         Ok(found) => Ok(found.items),
         Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Vec::new()),
-        Err(error) => Err(words("reading the overrides", &error)),
+        Err(error) => Err(api_failure("reading the overrides", &error)),
     }
 }

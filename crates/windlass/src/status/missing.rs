@@ -9,7 +9,7 @@ use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of;
 
-use crate::cli::{Failure, words};
+use crate::cli::{Failure, api_failure};
 use crate::members::list_metadata;
 
 /// Counts the clusters on which each placement that does not exist has a binding. `placements` are those of the namespace;
@@ -54,7 +54,7 @@ async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, u
             }
             // Users who may read only placements still get their list.
             Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => {}
-            Err(error) => return Err(words("reading the bindings", &error)),
+            Err(error) => return Err(api_failure("reading the bindings", &error)),
         }
     }
     Ok(bound)
@@ -62,13 +62,13 @@ async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, u
 
 /// Reports placements that have bindings but don't exist.
 pub fn text(missing: &BTreeMap<ObjectKey, usize>) -> String {
-    let say = |(placement, clusters): (&ObjectKey, &usize)| {
+    let describe = |(placement, clusters): (&ObjectKey, &usize)| {
         format!(
             "\n{placement} does not exist, and what it placed stays on {clusters} cluster(s). Create the placement again, or \
              delete what is left: windlass orphans\n"
         )
     };
-    missing.iter().map(say).collect()
+    missing.iter().map(describe).collect()
 }
 
 #[cfg(test)]

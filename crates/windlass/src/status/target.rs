@@ -29,7 +29,7 @@ pub enum Target {
     /// An Addon.
     Addon(String),
     /// An object of another kind.
-    Object(Words, String),
+    Object(KindNames, String),
 }
 
 /// Which kind of placement.
@@ -43,9 +43,9 @@ pub enum Kind {
     Namespaced,
 }
 
-/// The words for a kind.
+/// The names of a kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Words {
+pub struct KindNames {
     /// Plural or kind.
     kind: String,
     /// Its group; none if it was not given.
@@ -65,7 +65,7 @@ impl Target {
             (None, Some(name)) => (what, name),
             (Some((kind, name)), None) => (kind, name),
             (Some(_), Some(name)) => return Err(format!("unexpected argument {name}: {FORMS}")),
-            (None, None) if Words::of(what).are(&["addons"], windlass_api::addon::GROUP) => {
+            (None, None) if KindNames::of(what).are(&["addons"], windlass_api::addon::GROUP) => {
                 return Ok(Self::Addons);
             }
             (None, None) => return Ok(Self::Placement(what.to_owned(), Kind::Either)),
@@ -73,20 +73,20 @@ impl Target {
         if kind.is_empty() || name.is_empty() || name.contains('/') {
             return Err(format!("{what:?} is not valid: {FORMS}"));
         }
-        let (words, name) = (Words::of(kind), name.to_owned());
-        Ok(match words.placement() {
+        let (kind_names, name) = (KindNames::of(kind), name.to_owned());
+        Ok(match kind_names.placement() {
             Some(kind) => Self::Placement(name, kind),
-            None if is_addon(&words) => Self::Addon(name),
-            None => Self::Object(words, name),
+            None if is_addon(&kind_names) => Self::Addon(name),
+            None => Self::Object(kind_names, name),
         })
     }
 }
 
-fn is_addon(words: &Words) -> bool {
-    words.are(&["addon", "addons"], windlass_api::addon::GROUP)
+fn is_addon(kind_names: &KindNames) -> bool {
+    kind_names.are(&["addon", "addons"], windlass_api::addon::GROUP)
 }
 
-impl Words {
+impl KindNames {
     fn of(text: &str) -> Self {
         let (kind, group) = match text.split_once('.') {
             Some((kind, group)) => (kind, Some(group.to_owned())),
@@ -152,7 +152,7 @@ impl Words {
     }
 }
 
-impl std::fmt::Display for Words {
+impl std::fmt::Display for KindNames {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.group {
             Some(group) => write!(f, "{}.{group}", self.kind),
@@ -180,11 +180,11 @@ mod tests {
     }
 
     fn object(kind: &str, group: Option<&str>, name: &str) -> Target {
-        let words = Words {
+        let kind_names = KindNames {
             kind: kind.into(),
             group: group.map(Into::into),
         };
-        Target::Object(words, name.into())
+        Target::Object(kind_names, name.into())
     }
 
     #[test]
@@ -263,7 +263,7 @@ mod tests {
             known("workloads.windlass.dev", "Runtime", "runtimes"),
         ];
         let find = |text: &str| {
-            let found = Words::of(text).find(&all);
+            let found = KindNames::of(text).find(&all);
             found.map(|found| format!("{}/{}", found.resource.group, found.resource.kind))
         };
         for (text, expected) in [

@@ -26,7 +26,7 @@ pub struct View<'a> {
     available_clusters: usize,
     selected_clusters: usize,
     #[serde(flatten)]
-    stand: Option<Stand<'a>>,
+    summary: Option<ConditionView<'a>>,
     clusters: Vec<Cluster<'a>>,
 }
 
@@ -36,7 +36,7 @@ struct Cluster<'a> {
     cluster: Option<&'a str>,
     index: Option<&'a str>,
     #[serde(flatten)]
-    stand: Option<Stand<'a>>,
+    summary: Option<ConditionView<'a>>,
     /// Absent where clocks are not read.
     #[serde(flatten)]
     clock: Option<Clock<'a>>,
@@ -63,9 +63,9 @@ impl<'a> Clock<'a> {
     }
 }
 
-/// The condition that tells how something stands.
+/// The condition that summarizes a status.
 #[derive(Serialize)]
-struct Stand<'a> {
+struct ConditionView<'a> {
     condition: &'a str,
     status: &'a str,
     reason: &'a str,
@@ -73,7 +73,7 @@ struct Stand<'a> {
     since: &'a Time,
 }
 
-impl<'a> Stand<'a> {
+impl<'a> ConditionView<'a> {
     fn of(condition: &'a Condition) -> Self {
         Self {
             condition: &condition.type_,
@@ -102,13 +102,13 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         complete: is_complete(placement),
         available_clusters,
         selected_clusters,
-        stand: of_placement(placement).map(Stand::of),
+        summary: of_placement(placement).map(ConditionView::of),
         clusters: sorted
             .into_iter()
             .map(|entry| Cluster {
                 cluster: entry.cluster_name.as_deref(),
                 index: entry.observed_resource_index.as_deref(),
-                stand: telling_of(entry).map(Stand::of),
+                summary: telling_of(entry).map(ConditionView::of),
                 clock: clocks.map(|clocks| {
                     let cluster = entry.cluster_name.as_ref();
                     Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))

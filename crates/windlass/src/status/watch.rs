@@ -14,7 +14,7 @@ use windlass_cluster::{Cache, clock};
 use super::placement::{counts, of_clusters, of_placement, reason, selected, state, telling_of};
 use super::{text, view};
 use crate::cli::Failure;
-use crate::follow::{self, Look};
+use crate::follow::{self, Progress};
 use crate::screen::{Output, Reader, Screen, Shown};
 use crate::table::line;
 
@@ -33,11 +33,11 @@ pub async fn follow(
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
-    let (tell, news) = watch::channel(());
+    let (notifier, changes) = watch::channel(());
     let cache = follow::one("placement", api, &key.name, move |_| {
-        tell.send_replace(());
+        notifier.send_replace(());
     });
-    let followed = until_complete(&cache, key, news, Screen::here(output));
+    let followed = until_complete(&cache, key, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|placement| progress(&placement));
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
@@ -51,7 +51,7 @@ pub async fn follow(
 async fn until_complete(
     cache: &Cache<Placement>,
     key: &ObjectKey,
-    news: watch::Receiver<()>,
+    changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
     if tokio::time::timeout(FIRST, cache.wait_synced())
@@ -61,20 +61,20 @@ async fn until_complete(
         let why = cache.last_error().unwrap_or_else(|| "no answer".to_owned());
         return Err(format!("watching the placement failed: {why}").into());
     }
-    let look = |screen: &mut Screen| {
+    let draw = |screen: &mut Screen| {
         let placement = cache
             .get(key)
             .ok_or_else(|| format!("{} has been deleted", text(key)))?;
         if screen.show(&*placement, clock::now())? == Reader::Gone {
-            return Ok(Look::Over);
+            return Ok(Progress::Over);
         }
         Ok(if is_complete(&placement) {
-            Look::Settles(SETTLE)
+            Progress::Settles(SETTLE)
         } else {
-            Look::Open
+            Progress::Open
         })
     };
-    follow::on_screen(news, screen, look).await
+    follow::on_screen(changes, screen, draw).await
 }
 
 /// How far a placement is, in one line.
@@ -88,7 +88,7 @@ fn progress(placement: &Placement) -> String {
     let rest = if is_complete(placement) {
         "complete".to_owned()
     } else {
-        trouble(placement)
+        first_problem(placement)
     };
     format!(
         "{} {on}/{total} clusters on index {}; available {available}/{total}; {rest}",
@@ -108,7 +108,7 @@ fn index(placement: &Placement) -> Option<String> {
 }
 
 /// The first cluster on which something is wrong, else the first that is not done, else the placement.
-fn trouble(placement: &Placement) -> String {
+fn first_problem(placement: &Placement) -> String {
     let mut open: Vec<&PerClusterPlacementStatus> = selected(placement)
         .into_iter()
         .filter(|entry| telling_of(entry).is_none_or(|shown| shown.status != "True"))
@@ -122,15 +122,15 @@ fn trouble(placement: &Placement) -> String {
         None => (None, of_placement(placement)),
     };
     let message = shown.map(|condition| line(&condition.message));
-    let said = format!(
+    let detail = format!(
         "{} {} {}",
         state(shown).replace(placement.kind_text(), ""),
         reason(shown),
         message.unwrap_or_default()
     );
     match who {
-        Some(cluster) => format!("{cluster}: {}", said.trim_end()),
-        None => said.trim_end().to_owned(),
+        Some(cluster) => format!("{cluster}: {}", detail.trim_end()),
+        None => detail.trim_end().to_owned(),
     }
 }
 

@@ -15,7 +15,7 @@ use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::compare::{first_difference, metadata_difference};
-use crate::decision::{Action, Content, Found, Ownership, Wish, decide};
+use crate::decision::{Action, Content, DesiredState, Found, Ownership, decide};
 use crate::inventory::origin_of_absent;
 use crate::item::{Basis, Facts, Item, Todo};
 use crate::member::{Member, gvk_of};
@@ -107,12 +107,16 @@ impl Member {
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub(crate) async fn look(&self, items: &mut [Item<'_>], facts: &Facts) -> Result<(), ApiError> {
+    pub(crate) async fn inspect(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-            self.look_in_cache(item, facts);
+            self.inspect_cached(item, facts);
         }
         // Namespaces come first: a missing namespace is empty, so its objects need no request.
-        self.look_at_all(items, facts, |item| item.manifest.id.kind == "Namespace")
+        self.inspect_live(items, facts, |item| item.manifest.id.kind == "Namespace")
             .await?;
         let absent: HashSet<String> = items
             .iter()
@@ -124,7 +128,7 @@ impl Member {
             .collect();
         for item in items
             .iter_mut()
-            .filter(|item| matches!(item.todo, Todo::Look))
+            .filter(|item| matches!(item.todo, Todo::Read))
         {
             if item
                 .id()
@@ -135,10 +139,10 @@ impl Member {
                 self.decide(item, Ok(None), facts);
             }
         }
-        self.look_at_all(items, facts, |_| true).await
+        self.inspect_live(items, facts, |_| true).await
     }
 
-    fn look_in_cache(&self, item: &mut Item<'_>, facts: &Facts) {
+    fn inspect_cached(&self, item: &mut Item<'_>, facts: &Facts) {
         let Some(kind) = item.kind.as_ref() else {
             return;
         };
@@ -153,7 +157,7 @@ impl Member {
             item.stop(problem.reason, problem.message, Some(left));
             return;
         }
-        item.todo = Todo::Look;
+        item.todo = Todo::Read;
         let Some(live) = item.live.clone() else {
             return;
         };
@@ -197,7 +201,7 @@ impl Member {
             is_going: is_going(live),
         };
         let policy = takeover::policy(existing.apply);
-        match decide(found, Wish::Present(policy), content) {
+        match decide(found, DesiredState::Present(policy), content) {
             Action::Keep => item.todo = Todo::Nothing,
             Action::Wait => item.wait(format!(
                 "it is being deleted on the cluster{}; it will be recreated",
@@ -213,13 +217,13 @@ impl Member {
             action => {
                 let put_back = action == Action::Restore;
                 let basis = existing.basis;
-                self.apply_unless_quarrel(item, Basis { put_back, ..basis });
+                self.apply_with_backoff(item, Basis { put_back, ..basis });
             }
         }
     }
 
     /// Decides again about an object that was to be applied, because more fields are left to the cluster.
-    pub(crate) fn look_again(&self, item: &mut Item<'_>, facts: &Facts) {
+    pub(crate) fn inspect_again(&self, item: &mut Item<'_>, facts: &Facts) {
         let todo = std::mem::replace(&mut item.todo, Todo::Nothing);
         if let (Todo::Apply(basis), Some(live)) = (todo, item.live.clone()) {
             self.needs(item, &live, Existing::ours(basis, facts), facts);
@@ -227,10 +231,10 @@ impl Member {
     }
 
     /// Reverts changes that somebody repeats, but at longer and longer intervals.
-    fn apply_unless_quarrel(&self, item: &mut Item<'_>, basis: Basis) {
+    fn apply_with_backoff(&self, item: &mut Item<'_>, basis: Basis) {
         let rest = basis
             .put_back
-            .then(|| self.memory.quarrel(item.id(), clock::monotonic()))
+            .then(|| self.memory.revert_backoff(item.id(), clock::monotonic()))
             .flatten();
         let Some((left, count)) = rest else {
             item.todo = Todo::Apply(basis);
@@ -281,7 +285,7 @@ impl Member {
         })
     }
 
-    async fn look_at_all(
+    async fn inspect_live(
         &self,
         items: &mut [Item<'_>],
         facts: &Facts,
@@ -289,7 +293,7 @@ impl Member {
     ) -> Result<(), ApiError> {
         let chosen: Vec<&mut Item<'_>> = items
             .iter_mut()
-            .filter(|item| matches!(item.todo, Todo::Look) && which(item))
+            .filter(|item| matches!(item.todo, Todo::Read) && which(item))
             .collect();
         let requests = chosen.iter().map(|item| self.read(item).boxed());
         let answers = self.all(requests.collect()).await;
@@ -399,10 +403,10 @@ impl Member {
         } else {
             Found::Nothing
         };
-        let policy = Wish::Present(takeover::policy(facts.apply));
+        let policy = DesiredState::Present(takeover::policy(facts.apply));
         let put_back = decide(found, policy, || Content::Equal) == Action::Restore;
         let note = origin_of_absent(entry);
-        self.apply_unless_quarrel(
+        self.apply_with_backoff(
             item,
             Basis {
                 absent: true,

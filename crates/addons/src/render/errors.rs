@@ -1,4 +1,4 @@
-//! What Helm says when it fails, and what that means.
+//! Classifies Helm's error messages.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ const NO_MEMORY: [&str; 4] = [
 /// What a run that has failed means. `dir` is not cited, `memory` is the limit in bytes.
 pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
     match ended.status.code() {
-        Some(GO_GAVE_UP) if NO_MEMORY.iter().any(|words| ended.stderr.contains(words)) => {
+        Some(GO_GAVE_UP) if NO_MEMORY.iter().any(|marker| ended.stderr.contains(marker)) => {
             let memory = memory / (1024 * 1024);
             RenderError::new(
                 RenderFault::MemoryLimit,
@@ -32,26 +32,29 @@ pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
                 format!("Helm crashed ({}): {first}", ended.status),
             )
         }
-        Some(_) => rejected(&said(&ended.stderr, dir)),
+        Some(_) => rejected(&helm_message(&ended.stderr, dir)),
     }
 }
 
-fn rejected(said: &str) -> RenderError {
+fn rejected(helm_message: &str) -> RenderError {
     // Helm's words are the same in its versions 3 and 4.
-    if said.contains("missing in charts/") {
+    if helm_message.contains("missing in charts/") {
         return RenderError::new(
             RenderFault::DependenciesMissing,
             format!(
                 "the chart was published without charts that it depends on; run `helm dependency build` before `helm \
-                 package`, and publish it again. Helm says: {said}"
+                 package`, and publish it again. Helm says: {helm_message}"
             ),
         );
     }
-    RenderError::new(RenderFault::ChartRejected, format!("Helm says: {said}"))
+    RenderError::new(
+        RenderFault::ChartRejected,
+        format!("Helm says: {helm_message}"),
+    )
 }
 
-/// Helm's own words, without the warnings before them (those cite values) and without our folder.
-fn said(stderr: &str, dir: &Path) -> String {
+/// Helm's error message, without our directory and without the preceding warnings, which quote values.
+fn helm_message(stderr: &str, dir: &Path) -> String {
     let from = stderr
         .rfind("\nError: ")
         .map(|at| at + 1)
