@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use windlass_api::addon::chart::Unavailable;
 use windlass_api::addon::{ChartSpec, ChartVersion};
+use windlass_api::text::start_chars;
 use windlass_status::Digest;
 
 use crate::failure::Failure;
@@ -37,7 +38,7 @@ impl Skipped {
     pub fn add(&mut self, what: &str) {
         self.number += 1;
         if self.first.len() < Self::NAMED {
-            self.first.push(what.trim().chars().take(100).collect());
+            self.first.push(start_chars(what.trim(), 100).to_owned());
         }
     }
 
@@ -278,7 +279,7 @@ pub fn chart_spec(
     ChartSpec {
         repository: repository.to_owned(),
         chart: name.to_owned(),
-        description: description.map(|text| text.chars().take(DESCRIPTION_LIMIT).collect()),
+        description: description.map(|text| start_chars(text, DESCRIPTION_LIMIT).to_owned()),
         latest: latest(&versions).map(|latest| latest.version.clone()),
         versions,
         omitted_versions: (omitted > 0).then(|| i32::try_from(omitted).unwrap_or(i32::MAX)),

@@ -17,6 +17,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Map, Value, json};
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
+use windlass_api::text::start_chars;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon, labels};
 use windlass_render::{ObjectId, open};
 use windlass_status::Digest;
@@ -310,7 +311,7 @@ fn shortened(name: &str, longest: usize) -> String {
         return name.to_owned();
     }
     let tail = format!("-{:08x}", short_digest(name));
-    let head: String = name.chars().take(longest - tail.len()).collect();
+    let head = start_chars(name, longest - tail.len());
     format!("{}{tail}", head.trim_end_matches(['-', '.']))
 }
 

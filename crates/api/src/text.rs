@@ -1,4 +1,4 @@
-//! Texts cut to a number of bytes, never inside a character.
+//! Truncates text to a number of bytes or characters, never inside a character.
 
 const MARK: char = '…';
 
@@ -23,9 +23,41 @@ pub fn fit(text: &mut String, bytes: usize) {
     }
 }
 
+/// The start of a text, in at most so many characters.
+#[must_use]
+pub fn start_chars(text: &str, chars: usize) -> &str {
+    text.char_indices()
+        .nth(chars)
+        .map_or(text, |(end, _)| &text[..end])
+}
+
+/// Keeps so many characters of a longer text, and adds a "…" to them.
+#[must_use]
+pub fn cut_chars(text: &str, chars: usize) -> String {
+    let mut kept = start_chars(text, chars).to_owned();
+    if kept.len() < text.len() {
+        kept.push(MARK);
+    }
+    kept
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn characters_are_counted_instead_of_bytes() {
+        for (text, chars, at_start, after_cut) in [
+            ("", 0, "", ""),
+            ("abc", 0, "", "…"),
+            ("abc", 4, "abc", "abc"),
+            ("ééé", 3, "ééé", "ééé"),
+            ("ééé", 2, "éé", "éé…"),
+        ] {
+            assert_eq!(start_chars(text, chars), at_start);
+            assert_eq!(cut_chars(text, chars), after_cut);
+        }
+    }
 
     #[test]
     fn no_character_is_split() {

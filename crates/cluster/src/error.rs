@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kube::core::Status;
+use windlass_api::text::cut_chars;
 
 /// Maximum length of a stored message, because a proxy may answer with a whole page.
 const LONGEST_MESSAGE: usize = 1024;
@@ -183,10 +184,7 @@ fn message_of(status: &Status) -> String {
             .trim_end()
             .to_owned();
     }
-    match status.message.char_indices().nth(LONGEST_MESSAGE) {
-        Some((end, _)) => format!("{}…", &status.message[..end]),
-        None => status.message.clone(),
-    }
+    cut_chars(&status.message, LONGEST_MESSAGE)
 }
 
 /// An error and its causes in one line, without repetitions.

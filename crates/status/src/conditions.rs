@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 use windlass_api::conditions::Status;
-use windlass_api::{Condition, Time};
+use windlass_api::{Condition, Time, text};
 
 /// Longest message that the API accepts.
 const MESSAGE_LIMIT: usize = 32_768;
@@ -47,7 +47,7 @@ impl NewCondition<'_> {
             None => time(since.min(now)),
         };
         let mut message = self.message;
-        message.truncate(message.floor_char_boundary(MESSAGE_LIMIT));
+        message.truncate(text::start(&message, MESSAGE_LIMIT).len());
         Condition {
             type_: self.type_.to_owned(),
             status: self.status.as_str().to_owned(),

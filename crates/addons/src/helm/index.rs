@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use windlass_api::text::start_chars;
 
 use crate::catalogue::{Catalogue, Collector, Entry, InUse, is_chart_name};
 use crate::version::Loose;
@@ -415,12 +416,12 @@ impl Draft {
 
     fn text(&mut self, field: Field, text: &str) {
         let version = &mut self.entry.version;
-        let kept = |most| (!text.is_empty()).then(|| cut(text, most));
+        let kept = |most| (!text.is_empty()).then(|| start_chars(text, most).to_owned());
         let flag = || text.eq_ignore_ascii_case("true").then_some(true);
         match field {
-            Field::Name => self.name = Some(cut(text, TEXT)),
+            Field::Name => self.name = Some(start_chars(text, TEXT).to_owned()),
             // One character more than fits: such a version is refused, not cut.
-            Field::Version => version.version = cut(text, TEXT + 1),
+            Field::Version => version.version = start_chars(text, TEXT + 1).to_owned(),
             Field::Description => self.entry.description = kept(DESCRIPTION),
             Field::AppVersion => version.app_version = kept(TEXT),
             Field::KubeVersion => version.kube_version = kept(TEXT),
@@ -462,13 +463,6 @@ fn text(piece: Piece<'_>) -> Option<String> {
         Piece::Text(text) => Some(text.to_owned()),
         _ => None,
     }
-}
-
-/// The first characters of a text, in no more memory than they take.
-fn cut(text: &str, most: usize) -> String {
-    let end = text.char_indices().nth(most).map(|(end, _)| end);
-    let kept = end.and_then(|end| text.get(..end)).unwrap_or(text);
-    kept.to_owned()
 }
 
 /// A time of RFC 3339, to the second; none for what is not one.

@@ -3,6 +3,7 @@
 
 use jiff::Timestamp;
 use serde::Deserialize;
+use windlass_api::text::cut_chars;
 
 use crate::failure::Failure;
 use crate::http::{self, Answer};
@@ -86,7 +87,7 @@ fn detailed(
         "" => one.code.clone(),
         detail => format!("{}: {detail}", one.code),
     };
-    let message = format!("{base}: {}", cut(&secrets.hide(&message)));
+    let message = format!("{base}: {}", one_line(&secrets.hide(&message)));
     match base {
         Failure::Terminal { fault, .. } if !PASSING.contains(&one.code.as_str()) => {
             Failure::Terminal { fault, message }
@@ -98,14 +99,10 @@ fn detailed(
     }
 }
 
-/// A server's words, fit for a condition.
-fn cut(text: &str) -> String {
-    let plain = text.chars().map(|c| if c.is_control() { ' ' } else { c });
-    let mut short: String = plain.clone().take(SHOWN).collect();
-    if plain.count() > SHOWN {
-        short.push('…');
-    }
-    short.trim().to_owned()
+/// A server's message as one short line, for a condition.
+fn one_line(text: &str) -> String {
+    let plain = text.replace(char::is_control, " ");
+    cut_chars(&plain, SHOWN).trim().to_owned()
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use windlass_plan::selection::sanitise::sanitise;
 
 use super::Object;
 use crate::cli::{Failure, api_failure, print_line};
+use crate::follow;
 
 /// How often a change is tried again that met somebody else's.
 const TRIES: usize = 5;
@@ -70,24 +71,24 @@ async fn kind_of(
 ) -> Result<KnownKind, Failure> {
     let id = &object.id;
     let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-    let until = clock::monotonic() + ESTABLISHED;
-    loop {
+    let timeout = if is_coming {
+        ESTABLISHED
+    } else {
+        Duration::ZERO
+    };
+    let until = clock::monotonic() + timeout;
+    let found = follow::poll(until, Duration::from_millis(200), async || {
         let found = discovery.kind(&gvk).await;
-        match found.map_err(|error| api_failure("listing the hub's kinds", &error))? {
-            Some(kind) => return Ok(kind),
-            None if is_coming && clock::monotonic() < until => {
-                clock::sleep(Duration::from_millis(200)).await;
-            }
-            None => {
-                return Err(format!(
-                    "the hub does not know the kind of {id} ({}): apply its CustomResourceDefinition there, then run \
-                     this command again",
-                    id.api_version()
-                )
-                .into());
-            }
-        }
-    }
+        found.map_err(|error| api_failure("listing the hub's kinds", &error))
+    });
+    found.await?.ok_or_else(|| {
+        format!(
+            "the hub does not know the kind of {id} ({}): apply its CustomResourceDefinition there, then run \
+             this command again",
+            id.api_version()
+        )
+        .into()
+    })
 }
 
 async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, ApiError> {
