@@ -344,7 +344,7 @@ fn a_purged_cluster_keeps_what_was_there_before(fleet: &Fleet) {
     fleet.kubectl("member-1", "delete cm foreign -n app");
     let said = fleet.leave("member-1", &["--purge"]).unwrap();
     for words in [
-        "was deleted; what it took over stays",
+        "was deleted; objects that it took over stay",
         "no longer has rights there",
     ] {
         assert!(said.contains(words), "{said}");

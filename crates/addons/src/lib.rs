@@ -1,4 +1,4 @@
-//! Add-ons: what a repository of Helm charts offers, whether that is known, and what a chart comes to.
+//! Add-ons: reads Helm chart repositories, reports their status, and renders charts to manifests.
 //!
 //! ```text
 //! AddonRepository + Secrets ─▶ source ─▶ helm or oci (fetch) ─▶ catalogue ─▶ AddonCharts

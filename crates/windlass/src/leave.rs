@@ -218,7 +218,7 @@ fn shortened(message: &str) -> String {
 fn summary(name: &str, purge: bool, clean: bool) -> String {
     if !clean {
         return format!(
-            "{name} has left, but what was placed there is left behind. If the cluster comes back, you can join it \
+            "{name} has left, but the placed objects are left behind. If the cluster comes back, you can join it \
              again. If you don't, and no other hub manages it, clean up on {name} with:\n  \
              kubectl delete appliedworks --all --cascade=orphan\n  \
              kubectl delete clusterrolebinding,clusterrole {SERVICE_ACCOUNT}\n  \
@@ -226,9 +226,9 @@ fn summary(name: &str, purge: bool, clean: bool) -> String {
         );
     }
     let placed = if purge {
-        "what the hub created there was deleted; what it took over stays, without an owner"
+        "every object that the hub created there was deleted; objects that it took over stay, without an owner"
     } else {
-        "what was placed there keeps running, without an owner"
+        "every placed object keeps running, without an owner"
     };
     format!("{name} has left; {placed}\nThe hub no longer has rights there")
 }
@@ -298,7 +298,7 @@ mod tests {
             text.contains("keeps running") && text.contains("no longer has rights"),
             "{text}"
         );
-        assert!(summary("a", true, true).contains("was deleted; what it took over stays"));
+        assert!(summary("a", true, true).contains("was deleted; objects that it took over stay"));
         for purge in [false, true] {
             let text = summary("a", purge, false);
             assert!(

@@ -431,7 +431,7 @@ impl World {
         let floor = wanted.saturating_sub(self.max_unavailable);
         assert!(
             lost == 0 || available.len() - lost >= floor,
-            "I1: {plan:?} in {self:?}"
+            "maxUnavailable exceeded: {plan:?} in {self:?}"
         );
         if !plan.bind.is_empty() {
             let limit = self.wanted + self.max_surge;
@@ -444,7 +444,7 @@ impl World {
             let ours = self.members.iter().filter(|m| m.disturbed).count();
             assert!(
                 ours <= self.max_unavailable,
-                "I1 in place: {plan:?} in {self:?}"
+                "maxUnavailable exceeded in place: {plan:?} in {self:?}"
             );
         }
         plan

@@ -12,11 +12,9 @@ pub fn of(deleting: &Deleting) -> String {
     let mut text = String::new();
     let strategy = match deleting.delete_strategy {
         DeletePropagationPolicy::Delete => {
-            "deleteStrategy Delete: what it created is deleted; what it took over stays"
+            "deleteStrategy Delete: objects that the placement created are deleted; objects that it took over stay"
         }
-        DeletePropagationPolicy::Abandon => {
-            "deleteStrategy Abandon: everything that it placed stays"
-        }
+        DeletePropagationPolicy::Abandon => "deleteStrategy Abandon: all placed objects stay",
     };
     // Writing to a string does not fail.
     let _ = writeln!(
@@ -109,7 +107,7 @@ mod tests {
             of(&deleting),
             "\
 Deletion was requested at 2026-01-01T00:00:00Z. The hub now ignores changes of its spec, except for deleteStrategy.
-deleteStrategy Delete: what it created is deleted; what it took over stays.
+deleteStrategy Delete: objects that the placement created are deleted; objects that it took over stay.
 ClusterResourcePlacementDeleting=True (WaitingForClusters): Waiting for 2 clusters
 
 CLUSTERS
@@ -134,7 +132,7 @@ once no cluster is left, the placement waits until others remove these finalizer
             finalizers: Vec::new(),
         };
         let text = of(&deleting);
-        assert!(text.contains("\ndeleteStrategy Abandon: everything that it placed stays.\n"));
+        assert!(text.contains("\ndeleteStrategy Abandon: all placed objects stay.\n"));
         assert!(
             text.contains("no cluster has any of its objects any more\n"),
             "{text}"
