@@ -1,4 +1,4 @@
-# What `windlass drain` and `windlass uncordon` need on the hub.
+# The rights that `windlass drain` and `windlass uncordon` need on the hub.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

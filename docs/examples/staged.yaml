@@ -20,7 +20,7 @@ spec:
       labelSelector:
         matchLabels: {stage: canary}
       afterStageTasks:
-        - {type: TimedWait, waitTime: 3s} # in earnest 1h or 1h30m
+        - {type: TimedWait, waitTime: 3s} # in production, use a value such as 1h or 1h30m
     - name: prod
       labelSelector:
         matchLabels: {stage: prod}

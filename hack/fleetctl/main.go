@@ -18,22 +18,22 @@ const usage = `fleet: real control planes on 127.0.0.1, for tests and for the de
   hack/fleet up DIR [--members N] [--hub-controllers all]
                                     start a hub and N members (default 3); writes DIR/hub.kubeconfig,
                                     DIR/member-1.kubeconfig, ...; logs are in DIR/logs
-  hack/fleet down DIR               stop them, and only them; remove their data
-  hack/fleet status DIR             what runs; fails unless everything does
-  hack/fleet stop|start DIR NAME    kill or start one API server (hub, member-1, ...); its data stay
+  hack/fleet down DIR               stop only this fleet and remove its data
+  hack/fleet status DIR             show which processes are running; fails unless all are
+  hack/fleet stop|start DIR NAME    kill or start one API server (hub, member-1, ...); keeps its data
   hack/fleet pause|resume DIR NAME  freeze or thaw one API server, or its controllers
                                     (hub-controller-manager, member-1-controller-manager, ...)
-  hack/fleet backup DIR NAME        copy the data of one control plane, which runs on
-  hack/fleet restore DIR NAME       put the copy back; needs a fleet with WINDLASS_OWN_ETCD
-  hack/fleet build                  build all programs, once; they are cached by version
-  hack/fleet bin                    print where the control planes' programs are (kubectl too), building
+  hack/fleet backup DIR NAME        back up the data of one control plane while it keeps running
+  hack/fleet restore DIR NAME       restore the backup; requires a fleet with WINDLASS_OWN_ETCD
+  hack/fleet build                  build all programs once; they are cached by version
+  hack/fleet bin                    print the directory of the control plane programs and kubectl, building
                                     them if needed
-  hack/fleet tools                  print where Helm and the OCI registry are, building them if needed
+  hack/fleet tools                  print the directory of Helm and the OCI registry, building them if needed
 
 WINDLASS_KUBERNETES_VERSION chooses the version (default ` + defaultKubernetes + `).
-WINDLASS_CACHE is where programs are cached (default: windlass in the user's cache directory).
-WINDLASS_OWN_ETCD=1 gives each control plane an etcd of its own.
-WINDLASS_FLAGS_KUBE_APISERVER (and so on: the program's name) adds flags to a program.
+WINDLASS_CACHE sets the cache directory for programs (default: windlass in the user's cache directory).
+WINDLASS_OWN_ETCD=1 gives each control plane its own etcd.
+WINDLASS_FLAGS_KUBE_APISERVER adds flags to kube-apiserver. Use the same pattern for other programs.
 `
 
 func main() {
@@ -103,9 +103,10 @@ func run(ctx context.Context, args []string) error {
 func runUp(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("up", flag.ContinueOnError)
 	members := flags.Int("members", 3, "number of member clusters")
-	controllers := flags.String("hub-controllers", hubControllers, "controllers of the hub's cluster; all: those of any cluster")
+	controllers := flags.String("hub-controllers", hubControllers,
+		"controllers to run in the hub cluster; 'all' runs those of a regular cluster")
 	var positional []string
-	// The flag package stops at the first word that is no flag; DIR may stand before or after the flags.
+	// The flag package stops at the first argument that is not a flag. DIR may come before or after the flags.
 	for len(args) > 0 {
 		if err := flags.Parse(args); err != nil {
 			return err
