@@ -4,7 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 use kube::core::DynamicObject;
 use windlass_member::compare::{first_difference, metadata_difference};
 use windlass_member::decision::{
-    Action, Adoption, Content, Found, Ownership, Policy, Recreation, Wish, decide,
+    Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Recreation, decide,
 };
 use windlass_member::object::{annotation, is_going};
 
@@ -69,7 +69,7 @@ pub fn need(
         ownership: ownership(&whose, is_known(item, live)),
         is_going: is_going(live),
     };
-    let policy = Wish::Present(policy(policies));
+    let policy = DesiredState::Present(policy(policies));
     match decide(found, policy, || content(wanted, item, live, facts)) {
         Action::Create => Need::Create,
         Action::Wait => Need::Wait,
@@ -111,7 +111,7 @@ pub(crate) fn is_recreated(wanted: &Dependent, whose: &Whose) -> bool {
         ownership: ownership(whose, false),
         is_going: false,
     };
-    let policy = Wish::Present(policy(&wanted.treatment.policies));
+    let policy = DesiredState::Present(policy(&wanted.treatment.policies));
     decide(found, policy, || Content::Immutable) == Action::Recreate
 }
 

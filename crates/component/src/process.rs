@@ -3,7 +3,7 @@
 use kube::Client;
 use prometheus::Registry;
 use windlass_cluster::kubeconfig::find;
-use windlass_cluster::signals::told_to_end;
+use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ConnectError, ConnectOptions, RequestCounter, clock, connect};
 
 /// A client for the cluster that the process runs in; outside of one, for the one that kubectl would use.
@@ -20,7 +20,7 @@ pub async fn client() -> Result<Client, ConnectError> {
 
 /// Done when the process is asked to end, by SIGTERM or SIGINT; at once when that can't be known.
 pub async fn shutdown() {
-    if let Ok(told) = told_to_end() {
-        told.await;
+    if let Ok(signal) = shutdown_signal() {
+        signal.await;
     }
 }

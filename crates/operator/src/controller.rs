@@ -270,7 +270,7 @@ impl Controller {
         self.leave(wanted, live)?;
         let migration = if decision == Decision::Reclaim {
             let pods = wanted.object.pointer(PODS).cloned().unwrap_or_default();
-            ownership::anew(live, FIELD_MANAGER, PODS, &pods)
+            ownership::force_replace(live, FIELD_MANAGER, PODS, &pods)
         } else {
             ownership::migration(live, FIELD_MANAGER, &BTreeSet::new())
         };
@@ -298,7 +298,7 @@ impl Controller {
             let told = Pass::ApplyFailed(Failure::Standing, problem.message);
             return Err(Trouble::Theirs(left, told));
         }
-        match self.memory.quarrel(id, now) {
+        match self.memory.revert_backoff(id, now) {
             Some((left, _)) if is_as_asked(wanted, live) => {
                 Err(Trouble::Theirs(left, Pass::Quarrelled(id.to_string())))
             }

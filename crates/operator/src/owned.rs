@@ -22,7 +22,7 @@ use serde_json::json;
 use windlass_api::runtime::{self, Runtime};
 use windlass_member::compare;
 use windlass_member::decision::{
-    self, Action, Adoption, Content, Found, Ownership, Policy, Recreation, Refusal, Wish,
+    self, Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Recreation, Refusal,
 };
 use windlass_member::manifest::Manifest;
 use windlass_member::object::as_json;
@@ -69,7 +69,7 @@ pub fn decide(
         ownership: ownership(live, owner),
         is_going: live.metadata.deletion_timestamp.is_some(),
     });
-    match decision::decide(found, Wish::Present(POLICY), content) {
+    match decision::decide(found, DesiredState::Present(POLICY), content) {
         Action::Create => Decision::Create,
         Action::Wait => Decision::Wait,
         Action::Reset => Decision::Reclaim,

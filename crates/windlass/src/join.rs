@@ -509,9 +509,7 @@ fn cluster(args: &Args, uid: &str) -> MemberCluster {
     cluster
         .labels_mut()
         .insert(labels::MEMBER_NAME.to_owned(), args.name.clone());
-    cluster
-        .finalizers_mut()
-        .push(labels::MEMBER_FINALIZER.to_owned());
+    windlass_api::finalizers::add(&mut cluster, labels::MEMBER_FINALIZER);
     cluster
 }
 

@@ -165,7 +165,7 @@ impl Engine {
             (Need::Change { put_back }, Some(live)) => (put_back, Some(live)),
             (_, live) => (is_taken_away(wanted, item), live),
         };
-        if put_back && let Some((left, _)) = self.memory.quarrel(id, clock::monotonic()) {
+        if put_back && let Some((left, _)) = self.memory.revert_backoff(id, clock::monotonic()) {
             let message =
                 "somebody else keeps changing it, so the operator resets it less and less often";
             return Err(Error::retriable(message, left));

@@ -11,7 +11,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_member::contents::{
     Metadata, all_kinds, first_in_namespace, first_where, is_somebodys_own,
 };
-use windlass_member::decision::{Action, Content, Found, Inside, Removal, Wish, decide};
+use windlass_member::decision::{Action, Content, DesiredState, Found, Inside, Removal, decide};
 use windlass_member::manifest::ManifestId;
 use windlass_member::object::{finalizers, is_going};
 
@@ -129,7 +129,11 @@ impl Engine {
             Removal::Release
         };
         let finalizers = finalizers(&live);
-        let action = |inside| decide(found, Wish::Absent(removal, inside), || Content::Equal);
+        let action = |inside| {
+            decide(found, DesiredState::Absent(removal, inside), || {
+                Content::Equal
+            })
+        };
         let (action, held_by) = match action(Inside::Unknown) {
             Action::Inspect => match self.held_by(item, id, work).await? {
                 Some(by) => (action(Inside::Others), by),

@@ -176,7 +176,7 @@ impl Resources {
         placed: Option<&str>,
     ) -> Known {
         let kept = &self.inner.kept;
-        let news = || self.inner.discovery.news();
+        let news = || self.inner.discovery.generation();
         let mut basis = Basis {
             selectors: selectors.to_vec(),
             news: news(),
@@ -343,7 +343,7 @@ impl Inner {
     /// kinds contains it.
     async fn look_again(&self) {
         self.discovery.refresh().await;
-        let news = self.discovery.news();
+        let news = self.discovery.generation();
         let groups = self.settling.lock().groups.clone();
         let interests = self.interests.lock();
         let mut woken: BTreeSet<ObjectKey> = groups

@@ -7,7 +7,9 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_status::defaults::{EffectiveApply, timeout};
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
-use windlass_status::processing::{Contact, Facts, Wake, has_timed_out, running_since, tell};
+use windlass_status::processing::{
+    Contact, Facts, Wake, apply_timeout, has_timed_out, running_since,
+};
 
 use super::report::Report;
 use super::{kept, refused};
@@ -89,7 +91,7 @@ impl Terms {
             generation: binding.metadata.generation,
             now: self.now,
         };
-        tell(status, &facts)
+        apply_timeout(status, &facts)
     }
 }
 

@@ -10,20 +10,21 @@ use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::missing::Trouble;
 
 use windlass_api::ObjectKey;
+use windlass_api::text::start_chars;
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::kind::Kind;
 
 use super::Overrides;
 
 /// Maximum number of characters that are repeated from the server's message, because it may quote user input.
-const WORDS: usize = 300;
+const MESSAGE_LIMIT: usize = 300;
 
 /// Why a version could not be stored.
 fn trouble(error: &ApiError) -> Trouble {
-    let words = error.message().chars().take(WORDS).collect();
+    let message = start_chars(error.message(), MESSAGE_LIMIT).to_owned();
     match error {
-        ApiError::Rejected(_) => Trouble::Refused(words),
-        _ => Trouble::ForNow(words),
+        ApiError::Rejected(_) => Trouble::Refused(message),
+        _ => Trouble::ForNow(message),
     }
 }
 
