@@ -17,12 +17,13 @@
 //!
 //! A status that this process has written triggers nothing for its own writer. For all others it is a normal change.
 
+mod changes;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::api::rbac::v1::ClusterRole;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::PartialObjectMeta;
 use kube::{Resource, ResourceExt};
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
@@ -36,20 +37,19 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, Change, Queue};
-use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
-use windlass_plan::binding_status::report::ignored;
+use windlass_plan::binding_status::clock::is_under_way;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::removal::is_confirmed;
-use windlass_plan::report_back;
 use windlass_plan::selection::interest::Placements;
 use windlass_plan::selection::renders::Listing;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
+use self::changes::{bindings_concerned, delivery_differs, status_alone};
 use crate::caches::addons::{AddonCaches, BY_REPOSITORY, BY_SECRET, Meta, Wanted, name_of};
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::cached::Cached;
@@ -558,58 +558,6 @@ fn enqueue_parents<K: Resource>(queue: &Queue<ObjectKey>, change: &Change<K>) {
     for parent in parents {
         enqueue(queue, parent, change.initial);
     }
-}
-
-/// The bindings that delivery must reconcile after a change of their placement.
-fn bindings_concerned(
-    change: &Change<Placement>,
-    bindings: &ScopedCache<Binding>,
-) -> Vec<ObjectKey> {
-    let of = |counts: &dyn Fn(&Binding) -> bool| {
-        let all = bindings.under(BY_PLACEMENT, &change.key);
-        let counted = all.iter().filter(|binding| counts(binding));
-        counted.map(|binding| ObjectKey::of(&**binding)).collect()
-    };
-    let (Some(old), Some(new)) = (&change.old, &change.new) else {
-        // Bindings that existed before the placement have waited for it.
-        return match change.new.is_some() && !change.initial {
-            true => of(&|_| true),
-            false => Vec::new(),
-        };
-    };
-    // Delivery depends on these parts of a placement: whether to report statuses back, protection, and the timeout.
-    let is_freed = new.metadata.deletion_timestamp.is_some()
-        && (is_protected(old) != is_protected(new) || is_confirmed(old) != is_confirmed(new));
-    if is_freed
-        || report_back::mode_of(old) != report_back::mode_of(new)
-        || ignored(old) != ignored(new)
-    {
-        return of(&|_| true);
-    }
-    match timeout_of(old) == timeout_of(new) {
-        true => Vec::new(),
-        false => of(&is_under_way),
-    }
-}
-
-/// The placement of a binding of which only the status has changed. Its reconcile can wait for a moment.
-fn status_alone(change: &Change<Binding>) -> Option<ObjectKey> {
-    let (old, new) = (change.old.as_deref()?, change.new.as_deref()?);
-    let rest = |binding: &Binding| ObjectMeta {
-        resource_version: None,
-        managed_fields: None,
-        ..binding.metadata.clone()
-    };
-    let is_same = old.spec == new.spec && rest(old) == rest(new);
-    placement_of(new).filter(|_| is_same && old.status != new.status)
-}
-
-fn delivery_differs(old: Option<&MemberCluster>, new: Option<&MemberCluster>) -> bool {
-    let (Some(old), Some(new)) = (old, new) else {
-        return true;
-    };
-    old.annotations() != new.annotations()
-        || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
 }
 
 #[cfg(test)]

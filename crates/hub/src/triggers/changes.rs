@@ -1,0 +1,69 @@
+//! Compares the old and the new state of an object for the triggers.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_cluster::Change;
+use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
+use windlass_plan::binding_status::report::ignored;
+use windlass_plan::owner::placement_of;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::removal::is_confirmed;
+use windlass_plan::report_back;
+
+use crate::caches::BY_PLACEMENT;
+use crate::caches::scoped::ScopedCache;
+
+/// The bindings that delivery must reconcile after a change of their placement.
+pub(super) fn bindings_concerned(
+    change: &Change<Placement>,
+    bindings: &ScopedCache<Binding>,
+) -> Vec<ObjectKey> {
+    let of = |counts: &dyn Fn(&Binding) -> bool| {
+        let all = bindings.under(BY_PLACEMENT, &change.key);
+        let counted = all.iter().filter(|binding| counts(binding));
+        counted.map(|binding| ObjectKey::of(&**binding)).collect()
+    };
+    let (Some(old), Some(new)) = (&change.old, &change.new) else {
+        // Bindings that existed before the placement have waited for it.
+        return match change.new.is_some() && !change.initial {
+            true => of(&|_| true),
+            false => Vec::new(),
+        };
+    };
+    // Delivery depends on these parts of a placement: whether to report statuses back, protection, and the timeout.
+    let is_freed = new.metadata.deletion_timestamp.is_some()
+        && (is_protected(old) != is_protected(new) || is_confirmed(old) != is_confirmed(new));
+    if is_freed
+        || report_back::mode_of(old) != report_back::mode_of(new)
+        || ignored(old) != ignored(new)
+    {
+        return of(&|_| true);
+    }
+    match timeout_of(old) == timeout_of(new) {
+        true => Vec::new(),
+        false => of(&is_under_way),
+    }
+}
+
+/// The placement of a binding of which only the status has changed. Its reconcile can wait for a moment.
+pub(super) fn status_alone(change: &Change<Binding>) -> Option<ObjectKey> {
+    let (old, new) = (change.old.as_deref()?, change.new.as_deref()?);
+    let rest = |binding: &Binding| ObjectMeta {
+        resource_version: None,
+        managed_fields: None,
+        ..binding.metadata.clone()
+    };
+    let is_same = old.spec == new.spec && rest(old) == rest(new);
+    placement_of(new).filter(|_| is_same && old.status != new.status)
+}
+
+pub(super) fn delivery_differs(old: Option<&MemberCluster>, new: Option<&MemberCluster>) -> bool {
+    let (Some(old), Some(new)) = (old, new) else {
+        return true;
+    };
+    old.annotations() != new.annotations()
+        || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
+}
