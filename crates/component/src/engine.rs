@@ -15,13 +15,13 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Discovery, Writer};
-use windlass_member::applier::Applier;
 use windlass_member::manifest::ManifestId;
 use windlass_member::memory::Memory;
 use windlass_member::watches::{Scope, Wake, Watches};
 
 use crate::dependent::{ProvidedType, kind_of};
 use crate::error::Error;
+use crate::object::ObjectWriter;
 use crate::owner::Owner;
 use crate::ready;
 use crate::status::InventoryItem;
@@ -33,10 +33,9 @@ const CONCURRENCY: usize = 8;
 pub(crate) struct Engine {
     reconciler: &'static str,
     writer: Writer,
-    applier: Applier,
+    objects: ObjectWriter,
     discovery: Discovery,
     watches: Watches,
-    memory: Arc<Memory>,
     /// UID and generation that our last write left of an object.
     left: Mutex<HashMap<ManifestId, (String, i64)>>,
 }
@@ -67,11 +66,10 @@ impl Engine {
         };
         Self {
             reconciler,
-            applier: Applier::new(writer.clone()),
+            objects: ObjectWriter::new(writer.clone(), Arc::clone(&memory)),
             writer,
             discovery: Discovery::new(client.clone()),
-            watches: Watches::new(client, scope, wake, Arc::clone(&memory)),
-            memory,
+            watches: Watches::new(client, scope, wake, memory),
             left: Mutex::default(),
         }
     }
@@ -110,19 +108,7 @@ impl Engine {
     pub async fn forget(&self, key: &ObjectKey) {
         let name = key.to_string();
         self.watches.claim(&name, &[]).await;
-        self.memory.end(&name);
-    }
-
-    /// The live object: one that bears our label from the watch, any other one read.
-    async fn live(
-        &self,
-        kind: &KnownKind,
-        id: &ManifestId,
-    ) -> Result<Option<Arc<DynamicObject>>, Error> {
-        if let Some(live) = self.watches.get(kind, id) {
-            return Ok(Some(live));
-        }
-        Ok(self.read(kind, id).await?.map(Arc::new))
+        self.objects.memory.end(&name);
     }
 
     async fn read(
@@ -155,7 +141,7 @@ impl Engine {
     }
 
     fn forget_object(&self, id: &ManifestId) {
-        self.memory.erase(id);
+        self.objects.memory.erase(id);
         let mut left = self.left.lock();
         left.remove(&id.any_version());
     }

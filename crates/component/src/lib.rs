@@ -1,10 +1,8 @@
-//! A library for operators of the component style: a custom resource stands for a set of objects, which a
-//! generator makes from its spec and from what that refers to.
+//! A library for operators whose custom resources each stand for a set of objects.
 //!
-//! An author writes the type of the spec and a function that makes objects. This library finds and loads what
-//! the spec refers to, tells by a digest whether anything has changed, applies the objects in waves, keeps an
-//! inventory of them, waits until they are ready, says when that takes too long, and takes everything away in
-//! the end. `README.md` has a whole operator.
+//! You write the type of the spec, and a function that generates the objects. The library loads what the spec refers
+//! to, detects changes by a digest, applies the objects in waves, keeps an inventory, waits until they are ready,
+//! reports timeouts, and deletes the objects at the end. `README.md` has a whole operator.
 //!
 //! ```text
 //!  watch ──▶ [controller] ──▶ load references ──▶ digest ──▶ [state]::open ──▶ generate ──▶ [inventory]
@@ -13,19 +11,20 @@
 //!              status ◀──────────────────────────────── [state]::close ◀──────────── apply by waves, remove
 //! ```
 //!
-//! | module | what it decides, or does |
+//! | module | purpose |
 //! |---|---|
-//! | [`component`] | what an author says: settings, generator, hooks |
-//! | [`reference`] | finding and loading what a spec refers to |
-//! | [`digest`] | whether anything has changed |
-//! | [`state`], [`ladder`] | how a component stands, since when, whether that is too long, when to look again |
-//! | [`status`] | how it is told |
-//! | [`policy`], [`dependent`], [`inventory`], [`look`], [`owner`], [`ready`] | what its objects are, in which order, and what each needs |
+//! | [`component`] | what you provide: settings, generator, hooks |
+//! | [`reference`] | finds and loads what a spec refers to |
+//! | [`digest`] | detects changes |
+//! | [`state`], [`ladder`] | the state of a component, its timeout, and when to reconcile it again |
+//! | [`status`] | the fields of its status |
+//! | [`policy`], [`dependent`], [`inventory`], [`look`], [`owner`], [`ready`] | its objects, their order, and what each needs |
 //! | `helm` (a feature) | a generator that renders Helm charts |
-//! | `engine` | doing it, over the apply engine of `crates/member` |
-//! | [`controller`] | the loop around it |
+//! | `object` | brings one object to its desired state, with the apply engine of `crates/member` |
+//! | `engine`, [`controller`] | waves, inventory and deletion; the loop around them |
+//! | [`owned`] | the alternative for objects that the garbage collector deletes |
 //!
-//! All but `engine`, [`controller`], [`process`], `helm` and the loading of references are pure.
+//! The modules from [`digest`] to [`ready`] are pure.
 
 pub mod component;
 pub mod controller;
@@ -38,6 +37,8 @@ pub mod helm;
 pub mod inventory;
 pub mod ladder;
 pub mod look;
+mod object;
+pub mod owned;
 pub mod owner;
 pub mod policy;
 pub mod process;

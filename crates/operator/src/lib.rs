@@ -1,14 +1,14 @@
-//! The operator of Runtimes (`workloads.windlass.dev`): it runs on the cluster that they are on, makes what each of
-//! them needs, and says how that stands.
+//! The operator of Runtimes (`workloads.windlass.dev`). It runs on their cluster, creates their objects, and reports
+//! their status. [`windlass_component`] watches and applies the objects; this crate has the rules.
 //!
-//! | module | what it is for |
+//! | module | purpose |
 //! |---|---|
-//! | [`objects`] | what is made of a Runtime; pure |
-//! | [`evaluate`] | how a Runtime stands: its whole status; pure |
-//! | [`events`] | what is news of that; pure |
-//! | [`owned`], [`extras`] | what has to be done about one object; pure |
-//! | `world` | what is known: caches, and who is woken by what |
-//! | `controller` | one look at a Runtime |
+//! | [`objects`] | the objects of a Runtime; pure |
+//! | [`evaluate`] | its status; pure |
+//! | [`events`] | the events for a change of its status; pure |
+//! | [`owned`], [`extras`] | who owns an object, and whether it differs; pure |
+//! | `world` | caches and triggers |
+//! | `controller` | one reconcile |
 //! | [`run()`] | the process |
 
 mod controller;

@@ -17,15 +17,17 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
-use kube::core::DynamicObject;
-use serde_json::json;
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
 use windlass_api::runtime::{self, Runtime};
+use windlass_component::look::Need;
+use windlass_component::owned::OwnedObject;
 use windlass_member::compare;
 use windlass_member::decision::{
     self, Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Recreation, Refusal,
 };
 use windlass_member::manifest::Manifest;
-use windlass_member::object::as_json;
+use windlass_member::object::{annotation, as_json};
 
 use crate::extras;
 use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, objects_with};
@@ -81,6 +83,55 @@ pub fn decide(
         Action::Refuse(_) => Decision::Refuse(foreign(wanted, live, owner)),
         _ => Decision::Leave,
     }
+}
+
+/// An object of a Runtime, with the rules of this module.
+pub(crate) struct RuntimeObject<'a> {
+    pub(crate) kind: Kind,
+    pub(crate) manifest: Manifest,
+    pub(crate) owner: Owner<'a>,
+}
+
+impl OwnedObject for RuntimeObject<'_> {
+    fn kind(&self) -> ApiResource {
+        self.kind.resource()
+    }
+
+    fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    fn need(&self, live: Option<&DynamicObject>) -> Need {
+        match decide(self.kind, &self.manifest, live, self.owner) {
+            Decision::Leave => Need::Nothing,
+            Decision::Wait => Need::Wait,
+            Decision::Create => Need::Create,
+            Decision::Refuse(why) => Need::Refused(why),
+            Decision::Apply | Decision::Reclaim => Need::Change {
+                put_back: live.is_some_and(|live| has_current_manifest(&self.manifest, live)),
+            },
+        }
+    }
+
+    /// The whole Pod template, so that the change is one rollout.
+    fn reset(&self, live: &DynamicObject) -> Option<&'static str> {
+        let decision = decide(self.kind, &self.manifest, Some(live), self.owner);
+        (decision == Decision::Reclaim).then_some("/spec/template")
+    }
+
+    fn difference(&self, live: &DynamicObject) -> Option<String> {
+        astray(self.kind, &self.manifest, live)
+    }
+}
+
+/// Whether an object was last applied with the current manifest. Any difference then comes from somebody else.
+fn has_current_manifest(wanted: &Manifest, live: &DynamicObject) -> bool {
+    let asked = wanted
+        .object
+        .pointer("/metadata/annotations")
+        .and_then(|all| all.get(APPLIED))
+        .and_then(Value::as_str);
+    asked.is_some() && annotation(live, APPLIED) == asked
 }
 
 /// Objects of others are never taken over, and reported at once.
@@ -167,7 +218,7 @@ fn is_made_by_us(live: &DynamicObject) -> bool {
 }
 
 /// Whether an object has the label that the operator's watches go by.
-pub(crate) fn is_labelled(object: &DynamicObject) -> bool {
+fn is_labelled(object: &DynamicObject) -> bool {
     let by = object.labels().get(MANAGED_BY);
     by.is_some_and(|by| by == OPERATOR)
 }

@@ -1,34 +1,27 @@
-//! What the operator knows: caches over watches, and who is woken by what.
+//! The operator's caches, and which change triggers which reconcile.
 //!
-//! | what changes | who is woken |
+//! | change | reconciles |
 //! |---|---|
-//! | a Runtime's generation; a Runtime comes, or is about to go | it |
-//! | a Runtime's status or metadata alone | nobody: that is our own doing, or none of our business |
-//! | an object that the operator has made | the Runtime of its name |
-//! | a Secret comes or goes, or another one of its name is there | the Runtimes of its namespace that name it |
-//! | what a Secret holds | nobody: it is not known here |
+//! | a Runtime is created or deleted, or has a new generation | that Runtime |
+//! | only the status or metadata of a Runtime | nothing |
+//! | an object that the operator has created | the Runtime with its name |
+//! | a Secret is created, deleted or replaced | the Runtimes in its namespace that refer to it |
+//! | the data of a Secret | nothing: the operator never reads it |
 
 use std::sync::Arc;
 
-use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use kube::core::{ApiResource, DeserializeGuard, DynamicObject};
-use kube::runtime::watcher;
-use kube::{Api, Client, Resource};
-use serde_json::Value;
+use kube::core::{DeserializeGuard, DynamicObject};
+use kube::{Client, Resource};
 use windlass_api::ObjectKey;
 use windlass_api::runtime::Runtime;
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Queue, Writer};
 use windlass_component::controller::references::{Kind as Referenced, ReferenceWatches, Wakes};
 use windlass_component::controller::resources;
+use windlass_component::owned::{OwnedKind, OwnedWatches, Selector};
 
 use crate::metrics::Metrics;
 use crate::objects::{Kind, MANAGED_BY, OPERATOR};
-use crate::owned::is_labelled;
-
-/// Objects per page of a list: whole ones take much room until they are packed.
-const PAGE: u32 = 50;
 
 /// A Runtime, or why what is stored is none: it must not hide the others.
 type Guarded = DeserializeGuard<Runtime>;
@@ -39,7 +32,7 @@ pub(crate) struct World {
     runtimes: Cache<Guarded>,
     /// Whether Secrets exist: nobody here knows what they hold.
     pub(crate) secrets: Arc<ReferenceWatches>,
-    owned: Arc<[Cache<DynamicObject>; 5]>,
+    pub(crate) owned: OwnedWatches,
     pub(crate) queue: Queue<ObjectKey>,
 }
 
@@ -52,7 +45,6 @@ impl World {
         metrics: &Metrics,
     ) -> Self {
         let queue = Queue::new();
-        let all = watcher::Config::default;
         let options = runtime_options(&queue, metrics);
         let runtimes = resources::watch("runtimes", client, namespace, options);
         let runtimes = caches.add("runtimes", runtimes);
@@ -61,21 +53,21 @@ impl World {
                 .wakes(Wakes::OnIdentity);
         // The operator asks the server for a Secret that the watch does not show.
         caches.add_optional("secrets", secrets.cache(Referenced::Secret));
-        let ours = format!("{MANAGED_BY}={OPERATOR}");
-        let owned = Kind::ALL.map(|kind| {
-            let resource = resource(kind);
-            let api = match namespace {
-                Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
-                None => Api::all_with(client.clone(), &resource),
-            };
-            let options = owned_options(kind, &queue, runtimes.clone());
-            let config = all().labels(&ours).page_size(PAGE);
-            caches.start(name_of(kind), api, config, options)
+        let selector = Selector {
+            namespace,
+            label: (MANAGED_BY, OPERATOR),
+        };
+        let kinds = Kind::ALL.map(|kind| OwnedKind {
+            name: name_of(kind),
+            resource: kind.resource(),
+            has_status: kind == Kind::Deployment,
         });
+        let on_change = enqueue_owner(queue.clone(), runtimes.clone());
+        let owned = OwnedWatches::start(client, caches, selector, &kinds, &on_change);
         Self {
             runtimes,
             secrets: Arc::new(secrets),
-            owned: Arc::new(owned),
+            owned,
             queue,
         }
     }
@@ -103,31 +95,7 @@ impl World {
 
     /// An object of a kind that the operator has made.
     pub(crate) fn owned(&self, kind: Kind, key: &ObjectKey) -> Option<DynamicObject> {
-        let packed = self.cache(kind).get(key)?;
-        unpacked(&packed)
-    }
-
-    /// Puts in the answer to a write, unless somebody takes the label off on its way: the watch would not tell
-    /// when that object is gone.
-    pub(crate) fn observe(&self, kind: Kind, object: DynamicObject) {
-        if is_labelled(&object) {
-            self.cache(kind).observe(object);
-        }
-    }
-
-    fn cache(&self, kind: Kind) -> &Cache<DynamicObject> {
-        &self.owned[kind as usize]
-    }
-}
-
-/// How a kind is addressed.
-pub(crate) fn resource(kind: Kind) -> ApiResource {
-    match kind {
-        Kind::ConfigMap => ApiResource::erase::<ConfigMap>(&()),
-        Kind::ServiceAccount => ApiResource::erase::<ServiceAccount>(&()),
-        Kind::Service => ApiResource::erase::<Service>(&()),
-        Kind::Deployment => ApiResource::erase::<Deployment>(&()),
-        Kind::PodDisruptionBudget => ApiResource::erase::<PodDisruptionBudget>(&()),
+        self.owned.get(&kind.resource(), key)
     }
 }
 
@@ -143,66 +111,36 @@ const fn name_of(kind: Kind) -> &'static str {
 
 fn runtime_options(queue: &Queue<ObjectKey>, metrics: &Metrics) -> CacheOptions<Guarded> {
     let metrics = metrics.clone();
-    resources::options(queue.clone(), matters, move |change: &Change<Guarded>| {
-        if let Some(DeserializeGuard(Err(why))) = change.new.as_deref() {
-            tracing::error!(runtime = %change.key, %why, "the Runtime can't be read; it stays unchanged");
-        }
-        metrics.changed(change.old.as_deref(), change.new.as_deref());
-    })
+    resources::options(
+        queue.clone(),
+        needs_reconcile,
+        move |change: &Change<Guarded>| {
+            if let Some(DeserializeGuard(Err(why))) = change.new.as_deref() {
+                tracing::error!(runtime = %change.key, %why, "the Runtime can't be read; it stays unchanged");
+            }
+            metrics.changed(change.old.as_deref(), change.new.as_deref());
+        },
+    )
 }
 
-/// Whether somebody asks for something else than before.
-fn matters(old: &Guarded, new: &Guarded) -> bool {
+/// Whether the spec has changed, or the Runtime was replaced.
+fn needs_reconcile(old: &Guarded, new: &Guarded) -> bool {
     let identity = |one: &Guarded| (one.meta().uid.clone(), one.meta().generation, one.0.is_ok());
     identity(old) != identity(new)
 }
 
-fn owned_options(
-    kind: Kind,
-    queue: &Queue<ObjectKey>,
-    runtimes: Cache<Guarded>,
-) -> CacheOptions<DynamicObject> {
-    let queue = queue.clone();
-    CacheOptions {
-        // Only a Deployment's status tells anything.
-        trim: Some(match kind {
-            Kind::Deployment => pack,
-            _ => pack_without_status,
-        }),
-        on_change: Arc::new(move |change: &Change<DynamicObject>| {
-            // What is made of a Runtime has its name.
-            if !change.initial && runtimes.get(&change.key).is_some() {
-                queue.add(change.key.clone());
-            }
-        }),
-        ..CacheOptions::default()
-    }
-}
-
-/// What is in an object, as text: a tree of values takes ten times the room, and is looked at rarely.
-fn pack(object: &mut DynamicObject) {
-    object.data = Value::String(object.data.to_string());
-}
-
-fn pack_without_status(object: &mut DynamicObject) {
-    if let Some(fields) = object.data.as_object_mut() {
-        fields.remove("status");
-    }
-    pack(object);
-}
-
-fn unpacked(packed: &DynamicObject) -> Option<DynamicObject> {
-    let data = serde_json::from_str(packed.data.as_str()?).ok()?;
-    Some(DynamicObject {
-        types: packed.types.clone(),
-        metadata: packed.metadata.clone(),
-        data,
+/// The objects of a Runtime have its name.
+fn enqueue_owner(queue: Queue<ObjectKey>, runtimes: Cache<Guarded>) -> OnChange<DynamicObject> {
+    Arc::new(move |change| {
+        if !change.initial && runtimes.get(&change.key).is_some() {
+            queue.add(change.key.clone());
+        }
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -292,20 +230,5 @@ mod tests {
             assert!(woken(&queue).await, "{what}");
             assert_eq!(shown(), expected, "{what}");
         }
-    }
-
-    #[test]
-    fn what_is_packed_comes_out_again() {
-        let whole: DynamicObject = serde_json::from_value(json!({"metadata": {"name": "chat"},
-            "spec": {"a": [1, "x", null]}, "status": {"b": true}}))
-        .unwrap();
-        let mut packed = whole.clone();
-        pack(&mut packed);
-        assert_eq!(unpacked(&packed), Some(whole.clone()));
-        let mut packed = whole.clone();
-        pack_without_status(&mut packed);
-        let mut expected = whole;
-        expected.data.as_object_mut().unwrap().remove("status");
-        assert_eq!(unpacked(&packed), Some(expected));
     }
 }

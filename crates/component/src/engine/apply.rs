@@ -1,7 +1,6 @@
 //! Applying, stage by stage: a wave, and in it what provides kinds before their instances.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
@@ -10,8 +9,8 @@ use kube::ResourceExt;
 use kube::core::{DynamicObject, ObjectMeta};
 use serde_json::{Value, json};
 use windlass_cluster::discovery::KnownKind;
-use windlass_cluster::{ApiError, Propagation, clock};
-use windlass_member::applier::{Application, Refusal, quotes_a_secret};
+use windlass_cluster::{ApiError, Propagation};
+use windlass_member::applier::{Refusal, quotes_a_secret};
 use windlass_member::manifest::ManifestId;
 use windlass_member::object::{Marks, marked, state_of};
 use windlass_member::ownership;
@@ -21,6 +20,7 @@ use crate::digest;
 use crate::engine::{CONCURRENCY, Engine, Work};
 use crate::error::Error;
 use crate::look::{Facts, Need, is_recreated, need};
+use crate::object::{Desired, Live, Request, Sent, Step, Target};
 use crate::owner::{Owner, Whose};
 use crate::policy::{DeletePolicy, MissingNamespaces, UpdatePolicy};
 use crate::ready::{Stand, stand};
@@ -146,115 +146,84 @@ impl Engine {
                 NOT_ESTABLISHED,
             ));
         };
-        let live = self.live(kind, id).await?;
-        let facts = Facts {
-            owner: work.owner,
-            reconciler: self.reconciler,
-            is_as_left: live.as_deref().is_some_and(|live| {
-                self.is_as_left(id, live) || self.memory.is_clean(id, &state_of(live))
-            }),
-            now: work.now,
+        let owner = work.key.to_string();
+        let target = Target {
+            kind: &kind.resource,
+            id,
+            owner: &owner,
         };
-        let needs = need(wanted, item, live.as_deref(), &facts);
-        let (put_back, live) = match (needs, live) {
-            (Need::Refused(why), _) => return Err(Error::Failed(why)),
-            (Need::Nothing, Some(live)) => return Ok(standing(id, &live, None, work)),
-            (Need::Wait, _) => return Ok(waiting("it is being deleted; it will be recreated")),
-            (Need::Delete, Some(_)) => return self.make_room(wanted, kind, work).await,
-            (Need::Again, Some(live)) => return self.again(wanted, kind, live, work).await,
-            (Need::Change { put_back }, Some(live)) => (put_back, Some(live)),
-            (_, live) => (is_taken_away(wanted, item), live),
+        let desired = Marked {
+            engine: self,
+            wanted,
+            item,
+            work,
         };
-        if put_back && let Some((left, _)) = self.memory.revert_backoff(id, clock::monotonic()) {
-            let message =
-                "somebody else keeps changing it, so the operator resets it less and less often";
-            return Err(Error::retriable(message, left));
+        // Objects without our label are not in the cache.
+        let live = match self.watches.get(kind, id) {
+            Some(cached) => Live::Cached(cached),
+            None => self.objects.read(target).await?,
+        };
+        let mut step = self.objects.apply(target, &desired, live).await?;
+        if id.namespace.is_some() && lacks_namespace(&step) {
+            self.missing_namespace(wanted, work).await?;
+            step = self.objects.apply(target, &desired, Live::Absent).await?;
         }
-        let written = self.write_and_note(wanted, kind, live.clone(), put_back, work);
-        match (written.await, live) {
+        match step {
+            Step::Kept(live) => Ok(standing(id, &live, None, work)),
+            Step::Terminating => Ok(waiting("it is being deleted; it will be recreated")),
+            Step::Recreate => self.make_room(wanted, kind, work).await,
+            Step::Refused(why) => Err(Error::Failed(why)),
+            Step::Backoff(left) => {
+                let message = "somebody else keeps changing it, so the operator resets it less and less often";
+                Err(Error::retriable(message, left))
+            }
+            Step::Sent(sent) => self.record(*sent, wanted, kind, work).await,
+        }
+    }
+
+    /// Handles the answer to a write.
+    async fn record(
+        &self,
+        sent: Sent,
+        wanted: &Dependent,
+        kind: &KnownKind,
+        work: &Work<'_>,
+    ) -> Result<Done, Error> {
+        let (id, is_refresh) = (wanted.id(), sent.need == Need::Again);
+        match (
+            sent.answer.map_err(|refusal| redacted(id, refusal)),
+            sent.before,
+        ) {
+            (Ok(after), before) => {
+                self.note_left(id, &after);
+                let written = match before {
+                    None => Written::Created,
+                    Some(before) if before.resource_version() != after.resource_version() => {
+                        Written::Changed
+                    }
+                    Some(_) if is_refresh => Written::Again,
+                    Some(_) => Written::Same,
+                };
+                let done = standing(id, &after, Some(written), work);
+                self.watches.observe(kind, after);
+                Ok(done)
+            }
+            // Some kinds can't be replaced by their own manifest, such as a Pod to which the server has added volumes.
+            (Err(Error::Failed(_)), Some(live)) if is_refresh => {
+                // The reason is not logged, because it may quote values from Secrets.
+                tracing::debug!(object = %id, "the object is up to date; it can't be applied again");
+                Ok(standing(id, &live, Some(Written::Again), work))
+            }
             (Err(Error::Failed(_)), Some(live))
                 if is_recreated(wanted, &work.owner.whose(&live.metadata)) =>
             {
                 self.make_room(wanted, kind, work).await
             }
-            (other, _) => other,
+            (Err(error), _) => Err(error),
         }
     }
 
-    /// Applies once more what is as wanted. Some kinds can't be replaced by what they were made from, a Pod by one
-    /// without the volumes that the server has given it: then it stays as it is.
-    async fn again(
-        &self,
-        wanted: &Dependent,
-        kind: &KnownKind,
-        live: Arc<DynamicObject>,
-        work: &Work<'_>,
-    ) -> Result<Done, Error> {
-        let written = self.write_and_note(wanted, kind, Some(Arc::clone(&live)), false, work);
-        match written.await {
-            Err(Error::Failed(_)) => {
-                // Not why: a refusal may quote what came from Secrets.
-                tracing::debug!(object = %wanted.id(), "the object is up to date; it can't be applied again");
-                Ok(standing(wanted.id(), &live, Some(Written::Again), work))
-            }
-            Ok(done) => Ok(Done {
-                written: done.written.map(|written| match written {
-                    Written::Same => Written::Again,
-                    other => other,
-                }),
-                ..done
-            }),
-            other => other,
-        }
-    }
-
-    async fn write_and_note(
-        &self,
-        wanted: &Dependent,
-        kind: &KnownKind,
-        live: Option<Arc<DynamicObject>>,
-        put_back: bool,
-        work: &Work<'_>,
-    ) -> Result<Done, Error> {
-        let id = wanted.id();
-        let written = self.write(wanted, kind, live.as_deref(), work).await?;
-        self.note_left(id, &written);
-        let (state, now) = (state_of(&written), clock::monotonic());
-        let key = work.key.to_string();
-        let what = match &live {
-            None => Written::Created,
-            Some(live) if live.resource_version() == written.resource_version() => Written::Same,
-            Some(_) => Written::Changed,
-        };
-        let put_back = put_back && what != Written::Same;
-        self.memory.applied(&key, id, state, put_back, now);
-        let done = standing(id, &written, Some(what), work);
-        self.watches.observe(kind, written);
-        Ok(done)
-    }
-
-    /// Sends an object as its policy says, and first makes the namespace that it misses, if that is wished.
-    async fn write(
-        &self,
-        wanted: &Dependent,
-        kind: &KnownKind,
-        live: Option<&DynamicObject>,
-        work: &Work<'_>,
-    ) -> Result<DynamicObject, Error> {
-        let id = wanted.id();
-        let told = |refusal: Refusal| told(id, refusal);
-        match self.send(wanted, kind, live, work).await? {
-            Err(Refusal::Answer(ApiError::NotFound(message)))
-                if id.namespace.is_some() && message.starts_with("namespaces ") =>
-            {
-                self.missing_namespace(wanted, work).await?;
-                self.send(wanted, kind, live, work).await?.map_err(told)
-            }
-            other => other.map_err(told),
-        }
-    }
-
-    /// Deletes an object, to be made anew. It is looked at itself before: the cache may be behind.
+    /// Deletes an object to create it again. It reads the object first, because the cache may be outdated.
     async fn make_room(
         &self,
         wanted: &Dependent,
@@ -267,58 +236,6 @@ impl Engine {
             self.delete_live(kind, &live).await?;
         }
         Ok(waiting("it was deleted to recreate it"))
-    }
-
-    async fn send(
-        &self,
-        wanted: &Dependent,
-        kind: &KnownKind,
-        live: Option<&DynamicObject>,
-        work: &Work<'_>,
-    ) -> Result<Result<DynamicObject, Refusal>, Error> {
-        let id = wanted.id();
-        let (owner_key, digest_key) = (Owner::key(self.reconciler), digest::key(self.reconciler));
-        let marks = Marks {
-            labels: &[(&owner_key, work.owner.hash())],
-            annotations: &[(&owner_key, work.owner.id()), (&digest_key, &wanted.digest)],
-            owner: None,
-        };
-        let mut object = marked(&wanted.manifest.object, &marks)
-            .ok_or_else(|| Error::Failed("its metadata is malformed".to_owned()))?;
-        let policy = wanted.treatment.policies.update;
-        let answer = match (policy, live) {
-            // A create, not an apply: that would take over what somebody makes in this moment.
-            (_, None) => self.writer.create_dyn(&kind.resource, &object).await,
-            (UpdatePolicy::Replace | UpdatePolicy::Recreate, Some(live)) => {
-                let object = in_place_of(object, id, live);
-                self.writer.replace_dyn(&kind.resource, &object).await
-            }
-            (UpdatePolicy::SsaMerge | UpdatePolicy::SsaOverride, Some(live)) => {
-                let takes = |manager: &str| {
-                    policy == UpdatePolicy::SsaOverride && manager.starts_with("kubectl")
-                };
-                // Who owns which field is not kept in the cache.
-                let whole = self.read(kind, id).await?;
-                let manager = self.writer.field_manager();
-                let migration = whole
-                    .as_ref()
-                    .and_then(|live| ownership::reclaim(live, manager, takes));
-                // Meant for the very object that was looked at; a migration says so itself.
-                if migration.is_none() {
-                    object.metadata.resource_version = live.resource_version();
-                }
-                let application = Application {
-                    kind: &kind.resource,
-                    id,
-                    object: &object,
-                    live: Some(live),
-                    migration: migration.as_ref(),
-                    force: true,
-                };
-                return Ok(self.applier.apply(&application).await);
-            }
-        };
-        Ok(answer.map_err(Refusal::from))
     }
 
     /// An object's namespace does not exist: it is made, if that is wished.
@@ -357,6 +274,72 @@ impl Engine {
     }
 }
 
+/// An object of a component, with the component's marks and policies.
+struct Marked<'a> {
+    engine: &'a Engine,
+    wanted: &'a Dependent,
+    item: &'a InventoryItem,
+    work: &'a Work<'a>,
+}
+
+impl Desired for Marked<'_> {
+    fn need(&self, live: Option<&DynamicObject>) -> Need {
+        let (engine, id) = (self.engine, self.wanted.id());
+        let facts = Facts {
+            owner: self.work.owner,
+            reconciler: engine.reconciler,
+            is_as_left: live.is_some_and(|live| {
+                engine.is_as_left(id, live) || engine.objects.memory.is_clean(id, &state_of(live))
+            }),
+            now: self.work.now,
+        };
+        need(self.wanted, self.item, live, &facts)
+    }
+
+    fn was_deleted(&self) -> bool {
+        self.item.phase == Phase::Ready
+            && self.item.applied_at().is_some()
+            && self.wanted.treatment.policies.update != UpdatePolicy::Recreate
+    }
+
+    fn is_merged(&self) -> bool {
+        let policy = self.wanted.treatment.policies.update;
+        matches!(policy, UpdatePolicy::SsaMerge | UpdatePolicy::SsaOverride)
+    }
+
+    fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String> {
+        let (wanted, owner, reconciler) = (self.wanted, self.work.owner, self.engine.reconciler);
+        let (owner_key, digest_key) = (Owner::key(reconciler), digest::key(reconciler));
+        let marks = Marks {
+            labels: &[(&owner_key, owner.hash())],
+            annotations: &[(&owner_key, owner.id()), (&digest_key, &wanted.digest)],
+            owner: None,
+        };
+        let mut object =
+            marked(&wanted.manifest.object, &marks).ok_or("its metadata is malformed")?;
+        let mut migration = None;
+        match live {
+            Some(live) if self.is_merged() => {
+                let overrides = wanted.treatment.policies.update == UpdatePolicy::SsaOverride;
+                let takes = |manager: &str| overrides && manager.starts_with("kubectl");
+                migration = ownership::reclaim(live, reconciler, takes);
+                // The write must fail if the object has changed. A migration checks that itself.
+                if migration.is_none() {
+                    object.metadata.resource_version = live.resource_version();
+                }
+            }
+            Some(live) => object = in_place_of(object, wanted.id(), live),
+            None => {}
+        }
+        Ok(Request { object, migration })
+    }
+}
+
+fn lacks_namespace(step: &Step) -> bool {
+    let Step::Sent(sent) = step else { return false };
+    matches!(&sent.answer, Err(Refusal::Answer(ApiError::NotFound(why))) if why.starts_with("namespaces "))
+}
+
 /// The places of objects, in the order in which they are applied.
 fn ranked(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
     let mut ranks: BTreeMap<Rank, Vec<usize>> = BTreeMap::new();
@@ -366,15 +349,8 @@ fn ranked(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
     ranks
 }
 
-/// Whether an object that is not there was there as it is wanted: somebody has deleted it.
-fn is_taken_away(wanted: &Dependent, item: &InventoryItem) -> bool {
-    item.phase == Phase::Ready
-        && item.applied_at().is_some()
-        && wanted.treatment.policies.update != UpdatePolicy::Recreate
-}
-
-/// The server's words, without what nobody may read.
-fn told(id: &ManifestId, refusal: Refusal) -> Error {
+/// The server's error, without values of Secrets.
+fn redacted(id: &ManifestId, refusal: Refusal) -> Error {
     let error = Error::from(refusal);
     if quotes_a_secret(id, &error.to_string()) {
         return Error::Failed(

@@ -1,0 +1,206 @@
+//! Brings one object to its desired state. Every operator on this library writes its objects through this module.
+//!
+//! The caller's [`Desired`] has the ownership marks and policies, and asks the table of [`windlass_member::decision`].
+//! This module carries out the answer, and slows down if somebody else keeps changing the object.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_member::applier::{Application, Applier, Refusal};
+use windlass_member::manifest::ManifestId;
+use windlass_member::memory::Memory;
+use windlass_member::object::state_of;
+
+use crate::look::Need;
+
+/// An object with its ownership marks and policies.
+pub(crate) trait Desired: Sync {
+    /// What the object needs, given its state on the cluster.
+    fn need(&self, live: Option<&DynamicObject>) -> Need;
+    /// Whether creating it reverts a deletion by somebody else.
+    fn was_deleted(&self) -> bool;
+    /// Whether changes use server-side apply. Otherwise they replace the object.
+    fn is_merged(&self) -> bool;
+    /// What to send, or why the manifest is not usable.
+    fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String>;
+}
+
+/// The content of a write.
+pub(crate) struct Request {
+    pub object: DynamicObject,
+    /// Takes over fields before a server-side apply.
+    pub migration: Option<json_patch::Patch>,
+}
+
+/// Where an object is, and who it belongs to.
+#[derive(Clone, Copy)]
+pub(crate) struct Target<'a> {
+    pub kind: &'a ApiResource,
+    pub id: &'a ManifestId,
+    /// The name under which failures are remembered.
+    pub owner: &'a str,
+}
+
+/// The state of an object on the cluster.
+pub(crate) enum Live {
+    /// From a watch: it may be outdated, and lacks the field managers.
+    Cached(Arc<DynamicObject>),
+    /// From the server.
+    Read(Arc<DynamicObject>),
+    /// It does not exist, as far as the caller knows.
+    Absent,
+}
+
+impl Live {
+    pub fn object(&self) -> Option<&Arc<DynamicObject>> {
+        match self {
+            Self::Cached(object) | Self::Read(object) => Some(object),
+            Self::Absent => None,
+        }
+    }
+}
+
+/// What happened to an object.
+pub(crate) enum Step {
+    /// It needs nothing.
+    Kept(Arc<DynamicObject>),
+    /// It is being deleted, and can be created after that.
+    Terminating,
+    /// The caller must delete it, so that it can be created again.
+    Recreate,
+    /// Somebody must act, for this reason.
+    Refused(String),
+    /// Somebody else keeps changing it. The next revert is allowed after this time.
+    Backoff(Duration),
+    /// A write was sent.
+    Sent(Box<Sent>),
+}
+
+/// A write and its answer.
+pub(crate) struct Sent {
+    pub need: Need,
+    /// None for a create.
+    pub before: Option<Arc<DynamicObject>>,
+    pub answer: Result<DynamicObject, Refusal>,
+}
+
+/// See the module.
+pub(crate) struct ObjectWriter {
+    writer: Writer,
+    applier: Applier,
+    pub memory: Arc<Memory>,
+}
+
+impl ObjectWriter {
+    pub fn new(writer: Writer, memory: Arc<Memory>) -> Self {
+        Self {
+            applier: Applier::new(writer.clone()),
+            writer,
+            memory,
+        }
+    }
+
+    /// Reads an object from the server.
+    pub async fn read(&self, Target { kind, id, .. }: Target<'_>) -> Result<Live, ApiError> {
+        let found = self
+            .writer
+            .get_dyn(kind, id.namespace.as_deref(), &id.name)
+            .await?;
+        Ok(found.map_or(Live::Absent, |found| Live::Read(Arc::new(found))))
+    }
+
+    /// Takes the next step. A cached object that needs nothing costs no request.
+    ///
+    /// # Errors
+    /// The object can't be read. A failed write is a part of [`Step::Sent`].
+    pub async fn apply(
+        &self,
+        target: Target<'_>,
+        desired: &dyn Desired,
+        mut live: Live,
+    ) -> Result<Step, ApiError> {
+        let need_of = |live: &Live| desired.need(live.object().map(Arc::as_ref));
+        let mut need = need_of(&live);
+        let acts = matches!(need, Need::Change { .. } | Need::Again | Need::Refused(_));
+        if acts && desired.is_merged() && matches!(live, Live::Cached(_)) {
+            live = self.read(target).await?;
+            need = need_of(&live);
+        }
+        let before = live.object().cloned();
+        let reverts = match (&need, &before) {
+            (Need::Refused(why), _) => return Ok(Step::Refused(why.clone())),
+            (Need::Wait, _) => return Ok(Step::Terminating),
+            (_, None) | (Need::Create, _) => desired.was_deleted(),
+            (Need::Nothing, Some(live)) => return Ok(Step::Kept(Arc::clone(live))),
+            (Need::Delete, _) => return Ok(Step::Recreate),
+            (Need::Again, _) => false,
+            (Need::Change { put_back }, _) => *put_back,
+        };
+        if reverts
+            && let Some((left, _)) = self.memory.revert_backoff(target.id, clock::monotonic())
+        {
+            return Ok(Step::Backoff(left));
+        }
+        let request = match desired.request(before.as_deref()) {
+            Ok(request) => request,
+            Err(why) => return Ok(Step::Refused(why)),
+        };
+        let answer = self
+            .send(target, desired, &request, before.as_deref())
+            .await;
+        if let Ok(after) = &answer {
+            let reverted = reverts && before.as_ref().is_none_or(|before| differs(before, after));
+            let now = clock::monotonic();
+            self.memory
+                .applied(target.owner, target.id, state_of(after), reverted, now);
+        }
+        Ok(Step::Sent(Box::new(Sent {
+            need,
+            before,
+            answer,
+        })))
+    }
+
+    async fn send(
+        &self,
+        Target { kind, id, .. }: Target<'_>,
+        desired: &dyn Desired,
+        Request { object, migration }: &Request,
+        live: Option<&DynamicObject>,
+    ) -> Result<DynamicObject, Refusal> {
+        if live.is_none() {
+            // An apply would take over an object that somebody else creates at the same moment.
+            return Ok(self.writer.create_dyn(kind, object).await?);
+        }
+        if !desired.is_merged() {
+            return Ok(self.writer.replace_dyn(kind, object).await?);
+        }
+        let application = Application {
+            kind,
+            id,
+            object,
+            live,
+            migration: migration.as_ref(),
+            force: true,
+        };
+        self.applier.apply(&application).await
+    }
+}
+
+/// Whether a write has changed more than the status and the field managers.
+fn differs(before: &DynamicObject, after: &DynamicObject) -> bool {
+    before.resource_version() != after.resource_version() && content(before) != content(after)
+}
+
+fn content(object: &DynamicObject) -> Value {
+    let mut content = object.data.clone();
+    if let Some(fields) = content.as_object_mut() {
+        fields.remove("status");
+    }
+    let metadata = (object.labels(), object.annotations(), object.finalizers());
+    json!([content, metadata, object.owner_references()])
+}
