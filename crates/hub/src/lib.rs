@@ -18,6 +18,7 @@ pub mod members;
 pub mod mirror;
 pub mod observe;
 pub mod override_snapshots;
+mod own_statuses;
 pub mod placement;
 pub mod preview;
 pub mod pull;

@@ -6,23 +6,27 @@
 //! | its policy or resource snapshots, or the copy of its status | the one that owns it | | |
 //! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted |
 //! | member cluster | those that it can affect ([`ClusterChange`]) | those for it, if delivery depends on the change | itself |
-//! | credentials of a cluster; objects of the hub in its namespace; its agent's report | | | the cluster |
+//! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
 //! | Work | | the one that it belongs to | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |
 //! | override, snapshot of an override | those that select an object that it changes | those that use the snapshot | the override |
 //! | Addon | its own, if the render has changed | | itself |
 //! | AddonRepository, AddonChart, envelope of an Addon, Secret of a repository | | | the Addon, or the repository |
-//! | an object that selectors choose | those that select it | | |
+//! | an object that selectors choose | those that select it | theirs, if statuses are copied to it | |
+//! | a placed object or AppliedWork on a member | | the one that it belongs to | |
+//! | a cluster takes a step in leaving | | those for it | |
 //! | a cluster answers for the first time, or after a silence, or stops answering | those that wait for it | those for it | |
 //!
 //! A status that this process has written triggers nothing for its own writer. For all others it is a normal change.
+//! Only a cluster that leaves or changes its mode continues after its own status, which records each step.
 
 mod changes;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Namespace, Secret};
+use k8s_openapi::api::core::v1::{Namespace, Node, Secret};
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::core::PartialObjectMeta;
 use kube::{Resource, ResourceExt};
@@ -31,12 +35,15 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
 use windlass_api::member::MemberCluster;
+use windlass_api::profile::ClusterProfile;
 use windlass_api::pull::InternalMemberCluster;
-use windlass_api::scoped::{ApprovalRequest, Binding, Placement, UpdateRun};
+use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, Change, Queue};
+use windlass_member::claim;
+use windlass_member::watches::Wake;
 use windlass_plan::binding_status::clock::is_under_way;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
@@ -46,6 +53,7 @@ use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::interest::Placements;
 use windlass_plan::selection::renders::Listing;
 use windlass_plan::works::meta::WorkMeta;
+use windlass_plan::works::names::placements_of;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
@@ -58,9 +66,12 @@ use crate::caches::overrides::newest::{Newest, newest};
 use crate::caches::runs::{overrides_of, run_of};
 use crate::caches::scoped::ScopedCache;
 use crate::caches::works::{binding_of, says_the_same};
-use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT};
+use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::observe::Observer;
 use crate::queues::{Queues, enqueue};
+
+/// How long changes of Nodes are collected, because the Nodes of a cluster often change together.
+const NODE_DEBOUNCE: Duration = Duration::from_millis(500);
 
 /// See the module. Clones share everything.
 #[derive(Clone)]
@@ -112,8 +123,8 @@ impl Triggers {
         let (Some(old), Some(new)) = (&change.old, &change.new) else {
             return false;
         };
-        let own = &self.queues.own_placements;
-        let status = old.status == new.status || own.is_one(&change.key, new.status.as_ref());
+        let own = &self.queues.own;
+        let status = old.status == new.status || own.has(change, |new| new.status.as_ref());
         status
             && old.metadata.generation == new.metadata.generation
             && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
@@ -129,12 +140,24 @@ impl Triggers {
         Arc::new(move |change| enqueue_parents(&queue, change))
     }
 
+    /// For policy snapshots.
+    pub fn policy(&self) -> OnChange<PolicySnapshot> {
+        let queues = self.queues.clone();
+        Arc::new(move |change| {
+            if !queues.own.caused(change, |policy| policy.status.as_ref()) {
+                enqueue_parents(&queues.placements, change);
+            }
+        })
+    }
+
     /// For the copy of a placement's status. If somebody changes or deletes it, it is written again.
     pub fn status_copy(&self) -> OnChange<ClusterResourcePlacementStatus> {
-        let queue = self.queues.placements.clone();
+        let queues = self.queues.clone();
         Arc::new(move |change| {
-            let placement = ObjectKey::cluster(&change.key.name);
-            enqueue(&queue, placement, change.initial);
+            if !queues.own.has(change, |copy| Some(&copy.source_status)) {
+                let placement = ObjectKey::cluster(&change.key.name);
+                enqueue(&queues.placements, placement, change.initial);
+            }
         })
     }
 
@@ -167,14 +190,14 @@ impl Triggers {
         };
         let replaced =
             |binding: &Binding| binding.annotations().get(labels::REPLACE_VERSION).cloned();
-        let own = &self.queues.own_bindings;
+        let own = &self.queues.own;
         old.spec != new.spec
             || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
             || old.metadata.uid != new.metadata.uid
             || permission::granted(old) != permission::granted(new)
             || replaced(old) != replaced(new)
             // The hub must correct a status that somebody else wrote.
-            || old.status != new.status && !own.is_one(&change.key, new.status.as_ref())
+            || old.status != new.status && !own.has(change, |new| new.status.as_ref())
     }
 
     /// For member clusters.
@@ -187,7 +210,9 @@ impl Triggers {
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.cluster_changed(change);
-            enqueue(&queues.clusters, change.key.name.clone(), change.initial);
+            if !queues.own.caused(change, |cluster| cluster.status.as_ref()) {
+                enqueue(&queues.clusters, change.key.name.clone(), change.initial);
+            }
             let (old, new) = (change.old.as_deref(), change.new.as_deref());
             let concerns = ClusterChange::of(old, new);
             let is_reachable_again = new.and_then(reachable_since) > old.and_then(reachable_since);
@@ -224,6 +249,11 @@ impl Triggers {
 
     /// An object that a placement selects has changed.
     pub fn selected(&self, placement: &ObjectKey) {
+        self.queues.placements.add(placement.clone());
+    }
+
+    /// An update run of a placement can take its next step at once.
+    pub fn run_continues(&self, placement: &ObjectKey) {
         self.queues.placements.add(placement.clone());
     }
 
@@ -274,6 +304,52 @@ impl Triggers {
         }
     }
 
+    /// For placed objects and AppliedWorks on a member cluster.
+    pub fn placed_object(&self, cluster: &str, bindings: &ScopedCache<Binding>) -> Wake {
+        let (queues, cluster, bindings) =
+            (self.queues.clone(), cluster.to_owned(), bindings.clone());
+        Arc::new(move |work: &str, wait: Duration| {
+            if work == claim::NAME {
+                queues.clusters.add(cluster.clone());
+            }
+            for placement in placements_of(work) {
+                for binding in bindings.by_index(BY_TARGET, &target(&placement, &cluster)) {
+                    queues.bindings.add_after(ObjectKey::of(&*binding), wait);
+                }
+            }
+        })
+    }
+
+    /// For the Nodes of a member cluster.
+    pub fn node(&self, cluster: &str) -> OnChange<Node> {
+        let (queue, cluster) = (self.queues.clusters.clone(), cluster.to_owned());
+        Arc::new(move |_| queue.add_after(cluster.clone(), NODE_DEBOUNCE))
+    }
+
+    /// For ClusterProfiles.
+    pub fn profile(&self) -> OnChange<ClusterProfile> {
+        let queues = self.queues.clone();
+        Arc::new(move |change| {
+            if !queues.own.caused(change, |profile| profile.status.as_ref()) {
+                queues.clusters.add(change.key.name.clone());
+            }
+        })
+    }
+
+    /// A member cluster has taken a step in leaving, after which its bindings may be released.
+    pub fn leaving(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
+        for binding in bindings.by_index(BY_CLUSTER, cluster) {
+            self.queues.bindings.add(ObjectKey::of(&*binding));
+        }
+    }
+
+    /// A selected object has a new generation, which the status that is copied to it contains.
+    pub fn mirrored(&self, placement: &ObjectKey, bindings: &ScopedCache<Binding>) {
+        for binding in bindings.under(BY_PLACEMENT, placement) {
+            self.queues.bindings.add(ObjectKey::of(&*binding));
+        }
+    }
+
     /// For Secrets with the credentials of a member cluster.
     pub fn credentials(&self) -> OnChange<Secret> {
         let queue = self.queues.clusters.clone();
@@ -295,7 +371,8 @@ impl caches::runs::Triggers for Triggers {
             // The name of the placement does not change, but there may be another run with the same name.
             let of = [&change.old, &change.new].into_iter().flatten();
             let placements: BTreeSet<ObjectKey> = of.map(|run| placement_of_run(run)).collect();
-            for placement in placements {
+            let is_own = this.queues.own.caused(change, |run| run.status.as_ref());
+            for placement in placements.into_iter().filter(|_| !is_own) {
                 enqueue(&this.queues.placements, placement, change.initial);
             }
             let needs =
@@ -315,12 +392,15 @@ impl caches::runs::Triggers for Triggers {
     }
 
     fn approval_request(&self, runs: &ScopedCache<UpdateRun>) -> OnChange<ApprovalRequest> {
-        let (queue, runs) = (self.queues.placements.clone(), runs.clone());
+        let (queues, runs) = (self.queues.clone(), runs.clone());
         Arc::new(move |change| {
+            if queues.own.caused(change, |request| request.status.as_ref()) {
+                return;
+            }
             let request = change.new.as_deref().or(change.old.as_deref());
             // If the run is reported later, it enqueues its placement itself.
             if let Some(run) = request.and_then(|request| runs.get(&run_of(request))) {
-                enqueue(&queue, placement_of_run(&run), change.initial);
+                enqueue(&queues.placements, placement_of_run(&run), change.initial);
             }
         })
     }
@@ -331,6 +411,13 @@ impl caches::evictions::Triggers for Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.eviction_changed(change);
+            if this
+                .queues
+                .own
+                .caused(change, |eviction| eviction.status.as_ref())
+            {
+                return;
+            }
             // This also applies if the placement does not exist.
             if let Some(new) = change.new.as_deref().filter(|new| !is_over(new)) {
                 let placement = ObjectKey::cluster(&new.spec.placement_name);
@@ -485,7 +572,12 @@ impl caches::addons::Triggers for Triggers {
                     && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
                     && old.metadata.uid == new.metadata.uid
                     && old.status == new.status);
-            if !is_known {
+            if !is_known
+                && !this
+                    .queues
+                    .own
+                    .caused(change, |addon| addon.status.as_ref())
+            {
                 enqueue(&this.queues.addons, change.key.name.clone(), change.initial);
             }
         })
@@ -496,7 +588,13 @@ impl caches::addons::Triggers for Triggers {
         Arc::new(move |change| {
             this.observer.repository_changed(change);
             let name = &change.key.name;
-            enqueue(&this.queues.repositories, name.clone(), change.initial);
+            if !this
+                .queues
+                .own
+                .caused(change, |repository| repository.status.as_ref())
+            {
+                enqueue(&this.queues.repositories, name.clone(), change.initial);
+            }
             // Only an Addon that waits for a repository depends on the repository's status.
             let conditions = |repository: &Option<Arc<AddonRepository>>| {
                 let status = repository.as_ref()?.status.as_ref()?;

@@ -1,8 +1,11 @@
 //! Which changes wake which actors.
 
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use windlass_api::binding::BindingSpec;
 
 use super::*;
+use crate::own_statuses::Writing;
 
 fn of(placement: Option<&str>) -> Option<Arc<Binding>> {
     let mut binding = Binding::new("b", BindingSpec::default());
@@ -115,15 +118,15 @@ fn a_status_of_our_own_triggers_nothing() {
     let mut new = Binding::clone(old.as_ref().unwrap());
     new.status = Some(Default::default());
     let change = Change {
-        key: key.clone(),
+        key,
         old,
         new: Some(Arc::new(new)),
         initial: false,
     };
     assert!(triggers.is_delivery_due(&change), "somebody else's");
-    let writing = queues.own_bindings.write(&key, Default::default());
+    let own = writing(&queues, &change, |new| new.status.as_ref());
     assert!(!triggers.is_delivery_due(&change), "our own");
-    drop(writing);
+    drop(own);
     assert!(triggers.is_delivery_due(&change), "it was written before");
     let mut next = Placement::new("a", Default::default());
     let old = Some(Arc::new(next.clone()));
@@ -135,6 +138,80 @@ fn a_status_of_our_own_triggers_nothing() {
         initial: false,
     };
     assert!(!triggers.is_known(&change), "somebody else's");
-    let _writing = queues.own_placements.write(&change.key, Default::default());
+    let _writing = writing(&queues, &change, |new| new.status.as_ref());
     assert!(triggers.is_known(&change), "our own");
+}
+
+fn writing<K, S>(queues: &Queues, change: &Change<K>, status: fn(&K) -> Option<&S>) -> Writing
+where
+    K: Resource + 'static,
+    S: Clone + Send + Sync + 'static,
+{
+    let new = change.new.as_deref().unwrap();
+    queues.own.write(new, status(new).unwrap())
+}
+
+/// Checks one kind. `fields` has its spec and a status.
+fn only_others_trigger<K, S>(
+    trigger: impl Fn(&Triggers) -> OnChange<K>,
+    status: fn(&K) -> Option<&S>,
+    fields: &Value,
+) where
+    K: Resource + DeserializeOwned + 'static,
+    S: Clone + Send + Sync + 'static,
+{
+    let object = |generation: i64, status: &Value| {
+        let metadata = json!({"name": "a", "generation": generation, "labels": {labels::PARENT_PLACEMENT: "a"}});
+        let object = json!({"metadata": metadata, "spec": fields["spec"], "status": status});
+        Some(Arc::new(serde_json::from_value::<K>(object).unwrap()))
+    };
+    for (what, is_own, generation, reconciles) in [
+        ("somebody else's status", false, 1, 1),
+        ("our own status", true, 1, 0),
+        ("our own status and a new spec", true, 2, 1),
+    ] {
+        let queues = Queues::default();
+        let change = Change {
+            key: ObjectKey::cluster("a"),
+            old: object(1, &Value::Null),
+            new: object(generation, &fields["status"]),
+            initial: false,
+        };
+        let _own = is_own.then(|| writing(&queues, &change, status));
+        trigger(&Triggers::silent(&queues))(&change);
+        let queued = queues.placements.len()
+            + queues.clusters.len()
+            + queues.addons.len()
+            + queues.repositories.len();
+        assert_eq!(queued, reconciles, "{}: {what}", std::any::type_name::<K>());
+    }
+}
+
+#[tokio::test]
+async fn own_statuses_of_other_kinds_trigger_nothing() {
+    use caches::{addons::Triggers as _, evictions::Triggers as _, runs::Triggers as _};
+    let of = |spec: Value| json!({"spec": spec, "status": {}});
+    let policy = json!({"spec": {"policyHash": ""}, "status": {"observedCRPGeneration": 1}});
+    only_others_trigger(Triggers::policy, |new| new.status.as_ref(), &policy);
+    let run = of(json!({"placementName": "a", "stagedRolloutStrategyName": "s"}));
+    only_others_trigger(Triggers::run, |new| new.status.as_ref(), &run);
+    let eviction = of(json!({"placementName": "a", "clusterName": "east"}));
+    only_others_trigger(Triggers::eviction, |new| new.status.as_ref(), &eviction);
+    let addon = of(json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n"}));
+    only_others_trigger(Triggers::addon, |new| new.status.as_ref(), &addon);
+    let addons = Cache::detached("add-ons", Default::default());
+    let repository = of(json!({"url": "https://127.0.0.1"}));
+    only_others_trigger(
+        |all| all.repository(&addons),
+        |new| new.status.as_ref(),
+        &repository,
+    );
+    let cluster = of(json!({"identity": {"kind": "User", "name": "x"}}));
+    let trigger = |all: &Triggers| {
+        all.cluster(
+            ScopedCache::detached(Default::default),
+            ScopedCache::detached(Default::default),
+        )
+    };
+    only_others_trigger(trigger, |new| new.status.as_ref(), &cluster);
 }

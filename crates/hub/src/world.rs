@@ -100,7 +100,7 @@ impl World {
             addons,
             policies: ScopedCache::start("policies", client, caches, || CacheOptions {
                 indexes: vec![by_placement()],
-                on_change: triggers.owned(),
+                on_change: triggers.policy(),
                 ..Default::default()
             }),
             snapshots: ScopedCache::start("snapshots", client, caches, || CacheOptions {

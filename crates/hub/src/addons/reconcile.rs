@@ -386,6 +386,7 @@ impl AddonActor {
             status: Some(status.clone()),
             ..(**addon).clone()
         };
+        let _own = self.world.queues.own.write(&changed, status);
         let live = self.writer.replace_status(&changed).await?;
         self.world.observer.addon_status(addon, status);
         self.world.addons.addons.observe(live.clone());

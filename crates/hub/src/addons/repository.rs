@@ -223,6 +223,7 @@ impl RepositoryActor {
             status: Some(status.clone()),
             ..repository.clone()
         };
+        let _own = self.world.queues.own.write(&changed, status);
         let live = self.writer.replace_status(&changed).await?;
         self.world.observer.repository_status(repository, status);
         self.world.addons.repositories.observe(live);

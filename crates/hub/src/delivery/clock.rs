@@ -100,9 +100,8 @@ impl Delivery {
         is_known: bool,
     ) -> Result<(), ApiError> {
         let previous = binding.status.clone().unwrap_or_default();
-        let key = ObjectKey::of(binding);
         let write = |status: BindingStatus| {
-            let own = self.world.queues.own_bindings.write(&key, status.clone());
+            let own = self.world.queues.own.write(binding, &status);
             let mut changed = binding.clone();
             changed.status = Some(status);
             async move {

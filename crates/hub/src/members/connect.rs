@@ -1,7 +1,6 @@
 //! Connections to member clusters in push mode, with the credentials that the hub has stored.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod, Secret};
@@ -10,8 +9,7 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{Cache, CacheOptions, ConnectOptions, connect, parse_stored_kubeconfig};
-use windlass_member::{Member, MemberOptions, claim, credentials};
-use windlass_plan::works::names as works;
+use windlass_member::{Member, MemberOptions, credentials};
 use windlass_status::digest::Digest;
 
 use super::status::Endpoint;
@@ -76,19 +74,10 @@ impl Members {
         expires: Option<Timestamp>,
         previous: Option<Liveness>,
     ) -> Connection {
-        let world = self.world.clone();
-        let cluster = name.to_owned();
-        let wake = Arc::new(move |work: &str, wait: Duration| {
-            if work == claim::NAME {
-                world.queues.clusters.add(cluster.clone());
-            }
-            for placement in works::placements_of(work) {
-                for binding in world.bindings_to(&placement, &cluster) {
-                    let key = ObjectKey::of(&*binding);
-                    world.queues.bindings.add_after(key, wait);
-                }
-            }
-        });
+        let wake = self
+            .world
+            .triggers
+            .placed_object(name, &self.world.bindings);
         let member = Member::start(MemberOptions {
             cluster: name.to_owned(),
             client: client.clone(),
@@ -99,14 +88,9 @@ impl Members {
         if let Some(hub) = self.hub_of(name) {
             member.act_for(hub);
         }
-        let queue = self.world.queues.clusters.clone();
-        let changed = name.to_owned();
         let nodes = CacheOptions {
             trim: Some(trim_node as fn(&mut Node)),
-            // Changes are collected for a moment, because nodes of a cluster often change together.
-            on_change: Arc::new(move |_: &windlass_cluster::Change<Node>| {
-                queue.add_after(changed.clone(), Duration::from_millis(500));
-            }),
+            on_change: self.world.triggers.node(name),
             ..Default::default()
         };
         let pods = CacheOptions {

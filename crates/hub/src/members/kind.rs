@@ -5,11 +5,10 @@
 
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
-use windlass_api::{ObjectKey, names};
+use windlass_api::names;
 use windlass_cluster::ApiError;
 
 use super::Members;
-use crate::caches::BY_CLUSTER;
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::worker::Next;
 
@@ -34,9 +33,7 @@ impl Members {
             return Ok(false);
         }
         self.asked_to_leave.insert(name.clone());
-        for binding in self.world.bindings.by_index(BY_CLUSTER, &name) {
-            self.world.queues.bindings.add(ObjectKey::of(&*binding));
-        }
+        self.world.triggers.leaving(&name, &self.world.bindings);
         Ok(true)
     }
 

@@ -205,9 +205,7 @@ impl Members {
                 self.give_up(cluster, "Leaving without the cluster", bindings)
                     .await?;
             }
-            for binding in bindings {
-                self.world.queues.bindings.add(ObjectKey::of(&**binding));
-            }
+            self.world.triggers.leaving(&name, &self.world.bindings);
         } else {
             let message = match trouble {
                 None => format!(

@@ -440,6 +440,10 @@ impl Members {
         cluster: &MemberCluster,
         status: windlass_api::member::MemberClusterStatus,
     ) -> Result<MemberCluster, ApiError> {
+        // Leaving and migrating take several steps, and the status of each one triggers the next.
+        let is_steady =
+            cluster.metadata.deletion_timestamp.is_none() && self.changes_to(cluster).is_none();
+        let _own = is_steady.then(|| self.world.queues.own.write(cluster, &status));
         let mut changed = cluster.clone();
         changed.status = Some(status);
         let live = self.writer.replace_status(&changed).await?;

@@ -119,6 +119,7 @@ impl Profiles {
         if known == Some((digest, live.resource_version())) {
             return Ok(());
         }
+        let _own = self.world.queues.own.write(&live, &status);
         let next = ClusterProfile {
             status: Some(status),
             ..live
@@ -175,11 +176,8 @@ impl Members {
 
 impl Watch {
     fn start(world: &World, client: kube::Client) -> Self {
-        let queue = world.queues.clusters.clone();
         let options = CacheOptions {
-            on_change: Arc::new(move |change: &Change<ClusterProfile>| {
-                queue.add(change.key.name.clone());
-            }),
+            on_change: world.triggers.profile(),
             ..Default::default()
         };
         let api = Api::namespaced(client, HUB_NAMESPACE);

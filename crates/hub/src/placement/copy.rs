@@ -139,6 +139,7 @@ impl Actor {
                     source_status: PlacementStatus::default(),
                     last_updated_time: now.clone(),
                 });
+        let _own = self.world.queues.own.write(&copy, &content);
         copy.source_status = content;
         copy.last_updated_time = now;
         copy.metadata.owner_references = Some(vec![owner]);

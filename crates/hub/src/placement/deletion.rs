@@ -174,8 +174,11 @@ impl Actor {
                 return Ok(Some(wait));
             }
             let size = serde_json::to_vec(&changed.status).map_or(0, |text| text.len());
-            let own = &self.world.queues.own_placements;
-            let _own = own.write(&key, changed.status.clone().unwrap_or_default());
+            let own = &self.world.queues.own;
+            let _own = changed
+                .status
+                .as_ref()
+                .map(|status| own.write(placement, status));
             let live = self.writer.replace_status(&changed).await?;
             let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);

@@ -182,6 +182,7 @@ impl Actor {
         let Some(mut changed) = self.marked(eviction).await? else {
             return Ok(None);
         };
+        let _own = self.world.queues.own.write(&changed, &new);
         changed.status = Some(new);
         let live = match self.writer.replace_status(&changed).await {
             Ok(live) => live,

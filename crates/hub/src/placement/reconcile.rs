@@ -184,6 +184,9 @@ impl Actor {
     /// Writes bindings and status, and carries out evictions. Returns when to continue.
     async fn carry_out(&self, mut state: State, mut plan: PlacementPlan) -> Result<Next, ApiError> {
         let key = state.picture.key();
+        if plan.runs.continues {
+            self.world.triggers.run_continues(&key);
+        }
         // If one binding is rejected, the others are still written.
         let written = self.write_bindings(&plan.bindings).await;
         if let Err(error) = self.judged(&key, written).await {

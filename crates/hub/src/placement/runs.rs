@@ -136,6 +136,11 @@ impl Actor {
             };
             let now = windlass_cluster::clock::now();
             windlass_status::conditions::set(list.get_or_insert_default(), new, now);
+            let own = &self.world.queues.own;
+            let _own = accepted
+                .status
+                .as_ref()
+                .map(|status| own.write(&accepted, status));
             let live = self.writer.replace_status(&accepted).await?;
             self.world.runs.observe_request(live);
         }
@@ -150,6 +155,7 @@ impl Actor {
         if run.status.as_ref() == Some(&status) {
             return Ok(());
         }
+        let _own = self.world.queues.own.write(run, &status);
         let mut changed = run.clone();
         changed.status = Some(status);
         let live = self.writer.replace_status(&changed).await?;

@@ -58,9 +58,7 @@ impl Actor {
         let before = std::mem::replace(&mut memory.generations, now.clone());
         drop(memory);
         if before != now {
-            for binding in self.world.bindings_of(&key) {
-                self.world.queues.bindings.add(ObjectKey::of(&*binding));
-            }
+            self.world.triggers.mirrored(&key, &self.world.bindings);
         }
     }
 
@@ -74,8 +72,7 @@ impl Actor {
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
         if placement.status.as_ref() != Some(&status) {
             let mut changed = placement.clone();
-            let own = &self.world.queues.own_placements;
-            let _own = own.write(&ObjectKey::of(placement), status.clone());
+            let _own = self.world.queues.own.write(placement, &status);
             changed.status = Some(status);
             let live = self.writer.replace_status(&changed).await?;
             let new = live.status.as_ref();

@@ -79,6 +79,7 @@ impl Actor {
             ApiError::transient(format!("policy snapshot {name} is not in the cache"))
         })?;
         if latest.status.as_ref() != Some(status) {
+            let _own = self.world.queues.own.write(&*latest, status);
             let mut changed = (*latest).clone();
             changed.status = Some(status.clone());
             let live = self.writer.replace_status(&changed).await?;

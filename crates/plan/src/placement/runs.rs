@@ -33,6 +33,8 @@ pub struct RunsPlan {
     pub wake_at: Option<Timestamp>,
     /// A run would start with the latest snapshot, and nobody has asked the API server whether that is up to date.
     pub needs_current: bool,
+    /// The statuses of these steps allow a further step at once. Writing a status triggers no reconcile by itself.
+    pub continues: bool,
 }
 
 /// The next step of an update run.
@@ -88,6 +90,7 @@ pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
     let (last, first): (Vec<_>, Vec<_>) = running.partition(|open| by(&open.run).is_none());
     for open in first {
         let successor = by(&open.run);
+        plan.continues = true;
         plan.steps.push(RunStep {
             run: Arc::clone(&open.run),
             plan: views.advance(&open.run, &open.requests, successor),
@@ -100,6 +103,7 @@ pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
         for open in last {
             let decided = views.advance(&open.run, &open.requests, None);
             plan.wake_at = sooner(plan.wake_at, decided.wake_at);
+            plan.continues |= has_next_step(&views, open, &decided);
             plan.steps.push(RunStep {
                 run: Arc::clone(&open.run),
                 plan: decided,
@@ -109,6 +113,17 @@ pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
     }
     plan.rolling = rolling(picture, &plan);
     plan
+}
+
+/// Whether more is to do after a step, if nothing but the run's status changes. The end of a run releases snapshots,
+/// and may let another run start.
+fn has_next_step(views: &Views<'_>, open: &OpenRun, step: &RunPlan) -> bool {
+    if open.run.status.as_ref() == Some(&step.status) {
+        return false;
+    }
+    let mut run = UpdateRun::clone(&open.run);
+    run.status = Some(step.status.clone());
+    is_over(&run) || views.advance(&run, &open.requests, None) != *step
 }
 
 /// The same if nothing was ever decided for the placement: no run can continue.
@@ -145,6 +160,7 @@ fn initialize(views: &Views<'_>, plan: &mut RunsPlan) {
                 }
             }
             Init::Status(status) => {
+                plan.continues |= open.run.status.as_ref() != Some(&**status);
                 plan.needs_current |=
                     is_latest && picture.is_current.is_none() && is_initialized_by(status);
             }

@@ -92,9 +92,7 @@ impl Members {
             return Ok(Next::After(Duration::from_secs(1)));
         }
         self.clear_namespace(&namespace).await?;
-        for binding in &bindings {
-            self.world.queues.bindings.add(ObjectKey::of(&**binding));
-        }
+        self.world.triggers.leaving(name, &self.world.bindings);
         let there = self
             .world
             .pull
@@ -146,9 +144,7 @@ impl Members {
             message = format!("{message}; the cluster can't be reached: {trouble}");
         }
         self.say(cluster, Leaving::Left, &message).await?;
-        for binding in self.world.bindings.by_index(BY_CLUSTER, &name) {
-            self.world.queues.bindings.add(ObjectKey::of(&*binding));
-        }
+        self.world.triggers.leaving(&name, &self.world.bindings);
         Ok(Next::After(Duration::from_secs(1)))
     }
 

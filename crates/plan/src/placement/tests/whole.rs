@@ -73,6 +73,21 @@ fn a_run_starts_with_the_latest_snapshot_only_if_that_is_up_to_date() {
 }
 
 #[test]
+fn a_run_asks_for_the_next_reconcile_only_if_it_has_a_next_step() {
+    let mut picture = with_run(Some("0"));
+    for (step, continues) in [
+        ("it is initialized", true),
+        ("it waits for its binding", false),
+    ] {
+        let runs = plan(&picture).runs;
+        let status = Some(runs.steps[0].plan.status.clone());
+        assert_ne!(picture.runs[0].run.status, status, "{step}");
+        assert_eq!(runs.continues, continues, "{step}");
+        Arc::make_mut(&mut picture.runs[0].run).status = status;
+    }
+}
+
+#[test]
 fn the_status_counts_new_bindings_unless_their_writes_fail() {
     let mut picture = picture("RollingUpdate");
     let first = plan(&picture);

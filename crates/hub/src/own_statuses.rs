@@ -1,0 +1,72 @@
+//! Recognizes the statuses that this process writes, so that they don't trigger their own writer.
+
+use std::any::{Any, TypeId};
+use std::sync::Arc;
+
+use dashmap::DashMap;
+use kube::Resource;
+use windlass_api::ObjectKey;
+use windlass_cluster::Change;
+
+/// The kind of an object, and its key.
+type Id = (TypeId, ObjectKey);
+
+/// The statuses that this process is writing at the moment. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct OwnStatuses(Arc<DashMap<Id, Box<dyn Any + Send + Sync>>>);
+
+impl OwnStatuses {
+    /// Call this before the write, because the watch may be faster than the answer. Drop the result when the answer is
+    /// in the cache.
+    #[must_use]
+    pub(crate) fn write<K, S>(&self, object: &K, status: &S) -> Writing
+    where
+        K: Resource + 'static,
+        S: Clone + Send + Sync + 'static,
+    {
+        let id = (TypeId::of::<K>(), ObjectKey::of(object));
+        self.0.insert(id.clone(), Box::new(status.clone()));
+        Writing(self.clone(), id)
+    }
+
+    /// Whether the new state has a status that this process is writing.
+    pub(crate) fn has<K: 'static, S: PartialEq + 'static>(
+        &self,
+        change: &Change<K>,
+        status: fn(&K) -> Option<&S>,
+    ) -> bool {
+        let own = self.0.get(&(TypeId::of::<K>(), change.key.clone()));
+        let new = change.new.as_deref().and_then(status);
+        own.zip(new)
+            .is_some_and(|(own, new)| own.value().downcast_ref() == Some(new))
+    }
+
+    /// Whether such a status is the whole change. After a new list, one change can contain several writes.
+    pub(crate) fn caused<K, S>(&self, change: &Change<K>, status: fn(&K) -> Option<&S>) -> bool
+    where
+        K: Resource + 'static,
+        S: PartialEq + 'static,
+    {
+        let (Some(old), Some(new)) = (&change.old, &change.new) else {
+            return false;
+        };
+        let (old, new) = (old.meta(), new.meta());
+        self.has(change, status)
+            && old.uid == new.uid
+            && old.generation == new.generation
+            && old.deletion_timestamp == new.deletion_timestamp
+            && old.finalizers == new.finalizers
+            && old.labels == new.labels
+            && old.annotations == new.annotations
+            && old.owner_references == new.owner_references
+    }
+}
+
+/// A status is being written.
+pub(crate) struct Writing(OwnStatuses, Id);
+
+impl Drop for Writing {
+    fn drop(&mut self) {
+        self.0.0.remove(&self.1);
+    }
+}
