@@ -153,4 +153,8 @@ pub struct BindingStatus {
     /// Extension: digest (hex SHA-256) of the desired state that processingSince refers to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
+    /// Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
+    /// VersionKept is True.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept_version: Option<String>,
 }

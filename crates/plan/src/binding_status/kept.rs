@@ -13,20 +13,20 @@ use windlass_status::ready::Readiness;
 use super::refused::UNCHANGED;
 use super::report::Report;
 
-/// Condition of a binding whose cluster keeps a version that the hub does not know. Its message contains what the
-/// cluster records about that version.
+/// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
+/// the cluster records about that version.
 pub const VERSION_KEPT: &str = "VersionKept";
 
-/// The start of the condition's message.
-const RECORDED: &str = "The cluster keeps what it records as ";
+/// Earlier hubs stored the record only in the condition's message, after these words. Never change them.
+const LEGACY_PREFIX: &str = "The cluster keeps what it records as ";
 
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
-    let conditions = binding.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, VERSION_KEPT)?
-        .message
-        .strip_prefix(RECORDED)
+    let status = binding.status.as_ref()?;
+    let kept = find(status.conditions.as_deref()?, VERSION_KEPT)?;
+    let legacy = || kept.message.strip_prefix(LEGACY_PREFIX);
+    status.kept_version.as_deref().or_else(legacy)
 }
 
 /// How a rollout counts a binding whose cluster keeps a version that the hub does not know.
@@ -60,6 +60,7 @@ pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
         && find(conditions, VERSION_KEPT).is_none()
     {
         conditions.push(kept.clone());
+        status.kept_version = kept_record(binding).map(str::to_owned);
     }
 }
 
@@ -121,11 +122,12 @@ impl Report<'_> {
     /// The cluster keeps a version that the hub does not know.
     pub fn version_kept(&mut self, kept: &Kept, message: String) {
         self.sync_kept(message);
+        self.status.kept_version = Some(kept.record.clone());
         let condition = NewCondition {
             type_: VERSION_KEPT,
             status: Status::True,
             reason: reason_of(kept.why),
-            message: format!("{RECORDED}{}", kept.record),
+            message: format!("The cluster keeps what it records as {}", kept.record),
             observed_generation: self.binding.metadata.generation,
         };
         let built: Condition = condition.build(self.previous, self.now);
@@ -135,7 +137,28 @@ impl Report<'_> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn the_record_survives_any_wording_and_an_upgrade() {
+        for (message, field) in [
+            ("other words", Some("d/u/5/h")),
+            ("The cluster keeps what it records as d/u/5/h", None),
+        ] {
+            let status = json!({"keptVersion": field, "conditions": [{"type": VERSION_KEPT, "status": "True",
+                "reason": "UnknownVersion", "message": message, "lastTransitionTime": Timestamp::UNIX_EPOCH}]});
+            let binding = Binding {
+                status: serde_json::from_value(status).unwrap(),
+                ..Binding::default()
+            };
+            assert_eq!(kept_record(&binding), Some("d/u/5/h"), "{message}");
+            let mut next = BindingStatus::default();
+            carry_over(&binding, &mut next);
+            assert_eq!(next.kept_version.as_deref(), Some("d/u/5/h"), "{message}");
+        }
+    }
 
     #[test]
     fn what_is_kept_is_read_off_the_status() {
