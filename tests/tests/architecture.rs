@@ -94,6 +94,28 @@ fn no_modules_import_each_other() {
     assert!(checked > 10);
 }
 
+#[test]
+fn the_layers_of_the_hub_are_as_documented() {
+    let page = std::fs::read_to_string(root().join("docs/architecture.md")).unwrap();
+    let (_, table) = page.split_once("| module of `crates/hub/src`").unwrap();
+    let layers: Vec<&str> = table
+        .lines()
+        .map_while(|row| row.split('|').nth(1))
+        .collect();
+    let layer = |module: &str| {
+        let found = layers
+            .iter()
+            .position(|layer| layer.contains(&format!("`{module}`")));
+        assert!(found.is_some(), "docs/architecture.md lacks {module}");
+        found
+    };
+    for (module, imported) in &modules::imports(&root().join("crates/hub/src"))[&Vec::new()] {
+        for other in imported {
+            assert!(layer(other) <= layer(module), "{module} imports {other}");
+        }
+    }
+}
+
 /// Only the writer sends writes, and only the clock module knows the time: nobody else names their tools.
 #[test]
 fn one_writer_and_one_clock() {

@@ -18,6 +18,11 @@ struct Names {
 
 /// Cycles of modules in a crate, each as the list of those in it.
 pub fn cycles(source: &Path) -> Vec<Vec<String>> {
+    imports(source).iter().filter_map(cycle).collect()
+}
+
+/// For each module of a crate: which of its children import which others.
+pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<String>>> {
     let mut files = Vec::new();
     super::sources(source, &mut files);
     let texts: BTreeMap<Module, String> = files
@@ -44,7 +49,7 @@ pub fn cycles(source: &Path) -> Vec<Vec<String>> {
             }
         }
     }
-    edges.iter().filter_map(cycle).collect()
+    edges
 }
 
 fn is_test(file: &Path) -> bool {

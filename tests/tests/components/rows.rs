@@ -1,4 +1,4 @@
-//! The rows of the timeout state machine, each reached by what a user does.
+//! The rows of the table in `crates/component/src/state.rs`, each reached by an action of a user.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

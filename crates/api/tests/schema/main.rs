@@ -108,7 +108,7 @@ fn every_field_is_as_the_reference_says_and_there_is_no_other() {
             .keys()
             .filter(|path| !expected.contains_key(*path))
             .collect();
-        assert!(extra.is_empty(), "{kind}: not in the reference: {extra:?}");
+        assert!(extra.is_empty(), "{kind}: not in schema.txt: {extra:?}");
     }
 }
 
