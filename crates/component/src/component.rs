@@ -1,4 +1,4 @@
-//! What an operator author says about a kind, and what makes its objects.
+//! The traits and settings that an operator author provides for a kind.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -20,14 +20,13 @@ use crate::policy::Policies;
 use crate::reference::load::Loaded;
 use crate::status::ComponentStatus;
 
-/// From one look at what is ready to the next, unless a component says otherwise.
+/// Default interval between reconciles of a ready component.
 pub const REQUEUE: Duration = Duration::from_secs(10 * 60);
 
-/// A kind whose objects are components: a spec, and a status that holds a [`ComponentStatus`] or is one.
+/// A kind whose objects are components. It has a spec, and a status that is or contains a [`ComponentStatus`].
 ///
-/// What `kube_derive::CustomResource` makes has all that is asked for; `impl Component for Site {}` does. A
-/// status of the author's own embeds the [`ComponentStatus`] by `#[serde(flatten)]`, and gives it by `AsRef`
-/// and `AsMut`.
+/// A type that derives `kube_derive::CustomResource` meets all bounds, so `impl Component for Site {}` is enough. A
+/// custom status embeds the [`ComponentStatus`] with `#[serde(flatten)]` and exposes it through `AsRef` and `AsMut`.
 pub trait Component:
     Resource<DynamicType = (), Scope = NamespaceResourceScope>
     + HasSpec<Spec: Serialize>
@@ -47,66 +46,66 @@ pub trait Component:
     + Sync
     + 'static
 {
-    /// How this one is treated.
+    /// Returns the settings of this component.
     fn settings(&self) -> Settings {
         Settings::default()
     }
 }
 
-/// How a component is treated.
+/// The settings of a component.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
-    /// Namespace of its objects that name none; none means its own.
+    /// Default namespace of its objects. Defaults to the component's namespace.
     pub namespace: Option<String>,
-    /// Name that its generator is told; none means its own.
+    /// Name passed to the generator. Defaults to the component's name.
     pub name: Option<String>,
-    /// How long it may take to be ready; none or zero means the requeue interval.
+    /// How long it may take to become ready. `None` or zero means the requeue interval.
     pub timeout: Option<Duration>,
-    /// How often it is looked at when it is ready; none means [`REQUEUE`].
+    /// Interval between reconciles while it is ready. Defaults to [`REQUEUE`].
     pub requeue: Option<Duration>,
-    /// When something is tried again that may pass by itself; none means the requeue interval.
+    /// Delay before a retry after a transient error. Defaults to the requeue interval.
     pub retry: Option<Duration>,
-    /// How its objects are treated unless they say otherwise.
+    /// Default policies of its objects.
     pub policies: Policies,
-    /// Kinds that it provides besides those whose CRDs are among its objects: it stays while others use them.
+    /// Kinds that it provides in addition to those of its CRDs. Its deletion waits while others use them.
     pub managed_types: Vec<ProvidedType>,
-    /// Nothing is done for it while true, unless it is deleted.
+    /// Suspends reconciliation. Deletion still works.
     pub is_suspended: bool,
 }
 
-/// What a generator and hooks are told.
+/// The input of generators and hooks.
 pub struct Context<'a, C> {
     /// The component.
     pub component: &'a C,
-    /// Namespace of objects that name none.
+    /// Default namespace of its objects.
     pub namespace: &'a str,
     /// Name for its objects.
     pub name: &'a str,
-    /// Digest of all that decides what it comes to; none while it is being deleted, or before it is known.
+    /// Digest of all inputs to the desired state. `None` during deletion, or before it is computed.
     pub digest: Option<Digest>,
-    /// How often that has changed.
+    /// How many times the digest has changed.
     pub revision: i64,
-    /// The reconciler.
+    /// Name of the reconciler.
     pub reconciler: &'static str,
-    /// What its spec refers to.
+    /// The loaded references of its spec.
     pub loaded: &'a Loaded,
     /// A client for reads.
     pub client: &'a Client,
 }
 
-/// Makes the objects of a component; the same ones for the same context.
+/// Generates the objects of a component. The same context must produce the same objects.
 pub trait Generator<C>: Send + Sync + 'static {
-    /// Makes them.
+    /// Generates the objects.
     ///
     /// # Errors
-    /// What is wrong, and what to do.
+    /// The message should explain the problem and how to fix it.
     fn generate<'a>(
         &'a self,
         context: &'a Context<'a, C>,
     ) -> BoxFuture<'a, Result<Vec<Value>, Error>>;
 
-    /// Version of what makes them: another one is a change of every component. None for one that is compiled
-    /// in and does not change what it makes.
+    /// Version of the generator. A new version counts as a change of every component. Return `None` if the generator is
+    /// compiled in and its output does not change.
     fn version(&self) -> Option<String> {
         None
     }
@@ -125,8 +124,7 @@ where
     }
 }
 
-/// A step of an author's own in a pass. It may change the author's part of the status; the framework's is
-/// decided after it.
+/// A custom step in a reconcile. It may change your fields of the status. The library sets its own fields afterwards.
 pub type Hook<C> = Arc<
     dyn for<'a> Fn(
             &'a Context<'a, C>,
@@ -139,13 +137,13 @@ pub type Hook<C> = Arc<
 /// When hooks run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Moment {
-    /// After what the spec refers to was loaded.
+    /// After the references of the spec are loaded.
     PostRead,
     /// Before objects are applied.
     PreReconcile,
-    /// After everything is in place and ready.
+    /// After all objects are applied and ready.
     PostReconcile,
-    /// Before objects are deleted, in each pass of a deletion.
+    /// Before objects are deleted, in each reconcile of a deletion.
     PreDelete,
     /// After all objects are gone.
     PostDelete,

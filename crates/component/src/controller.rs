@@ -1,4 +1,4 @@
-//! The loop around it all: watch, take a component, look, write what is new, say when to look again.
+//! The control loop: watches components, reconciles them, writes their status, and requeues them.
 
 mod pass;
 pub mod references;
@@ -30,9 +30,9 @@ use crate::reference::load::Loaders;
 use crate::state::Next;
 use crate::status::{ComponentStatus, Reason, State};
 
-/// Components worked on at once.
+/// Maximum number of concurrent reconciles.
 const WORKERS: usize = 8;
-/// How long what is under way may take once the process is to end.
+/// How long running reconciles may continue during shutdown.
 const LAST: Duration = Duration::from_secs(5);
 
 /// Why a controller could not run.
@@ -59,9 +59,8 @@ pub struct Controller<C: Component> {
 }
 
 impl<C: Component> Controller<C> {
-    /// One that appears as `reconciler`, a domain such as `sites.example.com`: the field manager of all that it
-    /// writes, and what its labels, annotations and finalizer begin with. It never changes in the life of a
-    /// fleet.
+    /// Creates a controller. `reconciler` is a domain such as `sites.example.com`. It is the field manager of every
+    /// write, and the prefix of the labels, annotations and finalizer. Never change it once the operator is deployed.
     #[must_use]
     pub fn new(reconciler: &'static str, client: Client, generator: impl Generator<C>) -> Self {
         Self {
@@ -76,46 +75,47 @@ impl<C: Component> Controller<C> {
         }
     }
 
-    /// Registers references of an author's own.
+    /// Registers a custom reference type.
     #[must_use]
     pub fn reference<R: Reference>(mut self) -> Self {
         self.loaders.add::<R>();
         self
     }
 
-    /// Adds a hook; those of a moment run in the order in which they were added.
+    /// Adds a hook. Hooks with the same [`Moment`] run in the order in which you add them.
     #[must_use]
     pub fn hook(mut self, moment: Moment, hook: Hook<C>) -> Self {
         self.hooks.push((moment, hook));
         self
     }
 
-    /// Only components of one namespace. Their objects are watched in all: they may be anywhere.
+    /// Reconciles only the components in one namespace. Their objects can be anywhere, so the controller still watches
+    /// those in all namespaces.
     #[must_use]
     pub fn in_namespace(mut self, namespace: impl Into<String>) -> Self {
         self.namespace = Some(namespace.into());
         self
     }
 
-    /// What writes go through: that of a lease, where several processes run. Run the controller of the process
-    /// that leads only: one that stands by would run generators and hooks all the same.
+    /// Sets the gate for writes. With several replicas, pass the gate of the lease. Run the controller only on the
+    /// leader: a standby would still run generators and hooks.
     #[must_use]
     pub fn gate(mut self, gate: Gate) -> Self {
         self.gate = gate;
         self
     }
 
-    /// Where counters of events are registered.
+    /// Sets the registry for the event counters.
     #[must_use]
     pub fn registry(mut self, registry: Registry) -> Self {
         self.registry = registry;
         self
     }
 
-    /// Runs until `shutdown` is done; what is under way then ends first.
+    /// Runs until `shutdown` completes, then lets running reconciles finish.
     ///
     /// # Errors
-    /// When it can't start.
+    /// The controller can't start.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<(), ControllerError> {
         let running = Running::start(self).await?;
         shutdown.await;
@@ -130,7 +130,7 @@ struct Running<C: Component> {
     sender: tokio::task::JoinHandle<()>,
 }
 
-/// What workers share.
+/// State that the workers share.
 struct Shared<C: Component> {
     reconciler: &'static str,
     /// Identity of the cluster that components are on.
@@ -208,7 +208,7 @@ impl<C: Component> Running<C> {
     }
 }
 
-/// Watches components. A new spec, other annotations, another state of life wake; a new status does not.
+/// Watches components. A change of the spec, annotations or lifecycle triggers a reconcile. A status change does not.
 fn components<C: Component>(
     client: &Client,
     namespace: Option<&str>,
@@ -240,7 +240,7 @@ impl<C: Component> Shared<C> {
         worker::work(self.queue.clone(), span_of, |_, _| {}, look).await;
     }
 
-    /// What a pass' answer asks of the queue.
+    /// Converts the result of a reconcile to a requeue.
     fn again(&self, key: &ObjectKey, next: Next) -> worker::Next {
         let delay = match next {
             Next::Backoff(hint) => return worker::Next::Backoff(hint),
@@ -258,12 +258,12 @@ impl<C: Component> Shared<C> {
                 ladder.next(activity, restart)
             }
         };
-        // One to five per cent more, so that many components do not move in step.
+        // Add 1 to 5% of jitter, so that components do not all reconcile at once.
         let percent = u32::try_from(1 + clock::random() % 5).unwrap_or(1);
         worker::Next::After(delay.saturating_add(delay / 100 * percent))
     }
 
-    /// Tells what is news: another state or another reason.
+    /// Logs and sends an event if the state or the reason has changed.
     fn tell<K: Resource<DynamicType = ()>>(
         &self,
         component: &K,

@@ -1,4 +1,4 @@
-//! The objects of a component as its generator made them: read, checked, and put in order.
+//! Parses, validates and orders the generated objects of a component.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -12,41 +12,41 @@ use crate::error::Error;
 use crate::policy::{Policies, Treatment};
 use crate::status::InventoryItem;
 
-/// A kind that somebody provides: one, or all of a group.
+/// A provided kind, or all kinds of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ProvidedType {
     /// API group.
     pub group: String,
-    /// Kind; `*` stands for all.
+    /// Kind; `*` matches all.
     pub kind: String,
 }
 
 impl ProvidedType {
-    /// Whether an object is of it.
+    /// Whether it matches the kind of an object.
     #[must_use]
     pub fn has(&self, id: &ManifestId) -> bool {
         self.is(&id.group, &id.kind)
     }
 
-    /// Whether it is that kind, or has it among others.
+    /// Whether it matches this group and kind.
     #[must_use]
     pub fn is(&self, group: &str, kind: &str) -> bool {
         self.group == group && (self.kind == "*" || self.kind == kind)
     }
 
-    /// Whether it is all of a group, as an APIService provides it.
+    /// Whether it covers a whole group, as an APIService does.
     #[must_use]
     pub fn is_of_service(&self) -> bool {
         self.kind == "*"
     }
 
-    /// As it stands in an inventory.
+    /// Formats it for the inventory.
     #[must_use]
     pub fn text(&self) -> String {
         format!("{}.{}", self.kind, self.group)
     }
 
-    /// Read from there.
+    /// Parses the format of the inventory.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (kind, group) = text.split_once('.')?;
@@ -57,22 +57,22 @@ impl ProvidedType {
     }
 }
 
-/// One object as it is wanted.
+/// The desired state of one object.
 #[derive(Clone, Debug)]
 pub struct Dependent {
     /// The object.
     pub manifest: Manifest,
-    /// How it is treated.
+    /// Its policies and waves.
     pub treatment: Treatment,
-    /// Its digest, as it stands in its annotation.
+    /// The value of its digest annotation.
     pub digest: String,
     /// Kinds that it provides.
     pub provides: Vec<ProvidedType>,
-    /// Whether it is of a kind that another one provides.
+    /// Whether the component also provides its kind.
     pub is_instance: bool,
 }
 
-/// Where an object stands in the order of applying: one group after the other, each ready before the next.
+/// An object's position in the apply order. Each stage must be ready before the next one starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rank {
     wave: i32,
@@ -81,7 +81,7 @@ pub struct Rank {
 }
 
 impl Rank {
-    /// What has to be ready before what comes after: a wave, and in it one class after the other.
+    /// The wave, and the class within that wave. A stage must be ready before the next one starts.
     #[must_use]
     pub fn stage(self) -> (i32, u8) {
         (self.wave, self.class)
@@ -89,13 +89,13 @@ impl Rank {
 }
 
 impl Dependent {
-    /// Which object.
+    /// The object's identifier.
     #[must_use]
     pub fn id(&self) -> &ManifestId {
         &self.manifest.id
     }
 
-    /// Its place in the order.
+    /// Its position in the apply order.
     #[must_use]
     pub fn rank(&self) -> Rank {
         let id = self.id();
@@ -112,8 +112,8 @@ impl Dependent {
     }
 }
 
-/// Within a class: Namespaces, webhooks, CRDs and what else a cluster has one of, what others mount or are
-/// bound by, the rest, APIServices.
+/// The order within a class: Namespaces, webhooks, CRDs and similar definitions, objects that others mount or are bound
+/// by, the rest, APIServices.
 fn kind_order(id: &ManifestId) -> i8 {
     match (id.group.as_str(), id.kind.as_str()) {
         ("", "Namespace") => -4,
@@ -133,7 +133,7 @@ fn kind_order(id: &ManifestId) -> i8 {
     }
 }
 
-/// Whether an object has a group of kinds served by somebody else.
+/// Whether an object is an APIService, which delegates an API group to another server.
 #[must_use]
 pub fn is_api_service(id: &ManifestId) -> bool {
     id.group == "apiregistration.k8s.io" && id.kind == "APIService"
@@ -149,7 +149,7 @@ fn is_crd(id: &ManifestId) -> bool {
     id.group == "apiextensions.k8s.io" && id.kind == "CustomResourceDefinition"
 }
 
-/// The kinds that an object provides: a CRD's, and all of an APIService's group.
+/// The kinds that an object provides: the kind of a CRD, or the whole group of an APIService.
 #[must_use]
 pub fn provided_by(manifest: &Manifest) -> Vec<ProvidedType> {
     let text = |pointer: &str| {
@@ -169,20 +169,20 @@ pub fn provided_by(manifest: &Manifest) -> Vec<ProvidedType> {
     }]
 }
 
-/// Whether a CRD of the set says that objects of a kind live in namespaces; none when there is no such CRD.
+/// Whether a generated CRD defines a kind as namespaced. `None` if there is no such CRD.
 fn scope_by(crds: &[(ManifestId, bool)], id: &ManifestId) -> Option<bool> {
     let of_kind =
         |known: &&(ManifestId, bool)| known.0.group == id.group && known.0.kind == id.kind;
     crds.iter().find(of_kind).map(|known| known.1)
 }
 
-/// What the objects of a component are read with.
+/// The context for parsing the objects of a component.
 pub struct Reading<'a> {
-    /// The reconciler, which annotations of ours begin with.
+    /// Name of the reconciler, which is the prefix of its annotations.
     pub reconciler: &'a str,
-    /// Namespace of objects that name none.
+    /// Default namespace of the objects.
     pub namespace: &'a str,
-    /// Policies of objects that name none.
+    /// Default policies of the objects.
     pub policies: Policies,
     /// Digest of the component.
     pub component: Digest,
@@ -194,18 +194,18 @@ pub struct Reading<'a> {
     pub managed: &'a [ProvidedType],
 }
 
-/// A parsed object whose kind is to be looked up.
+/// Parsed objects whose kinds still need discovery.
 pub struct Parsed {
     manifests: Vec<Manifest>,
-    /// Kinds that CRDs of the set define, and whether they live in namespaces.
+    /// Kinds that the generated CRDs define, and whether they are namespaced.
     defined: Vec<(ManifestId, bool)>,
 }
 
 impl Parsed {
-    /// Reads what a generator made.
+    /// Parses the output of a generator.
     ///
     /// # Errors
-    /// When an object has no name or kind, or wants to be named by the server.
+    /// An object has no name or kind, or uses `generateName`.
     pub fn of(objects: Vec<Value>) -> Result<Self, Error> {
         let mut manifests = Vec::with_capacity(objects.len());
         for object in objects {
@@ -239,15 +239,15 @@ impl Parsed {
         Ok(Self { manifests, defined })
     }
 
-    /// The objects.
+    /// The identifiers of the objects.
     pub fn ids(&self) -> impl Iterator<Item = &ManifestId> {
         self.manifests.iter().map(|manifest| &manifest.id)
     }
 
-    /// Fills in namespaces, reads annotations, and checks the whole.
+    /// Fills in namespaces, reads annotations, and validates the set.
     ///
     /// # Errors
-    /// What is wrong with which object.
+    /// An object is invalid. The message names the object and the problem.
     pub fn finish(
         self,
         kinds: &HashMap<ManifestId, KnownKind>,
@@ -259,7 +259,7 @@ impl Parsed {
             let known = kinds
                 .get(&kind_of(&manifest.id))
                 .map(|kind| kind.namespaced);
-            // What installs a kind that is provided otherwise may be among the objects: most live in namespaces.
+            // One of the objects may install a managed kind later. Assume that it is namespaced, like most kinds.
             let managed = reading.managed.iter().any(|kind| kind.has(&manifest.id));
             let scope = known
                 .or_else(|| scope_by(&defined, &manifest.id))
@@ -283,7 +283,7 @@ impl Parsed {
     }
 }
 
-/// A kind may be installed by somebody at any time.
+/// The error is transient, because somebody can install the kind at any time.
 fn unknown_kind(id: &ManifestId) -> Error {
     let version = id.api_version();
     Error::retriable(
@@ -320,7 +320,7 @@ fn read(manifest: Manifest, namespaced: bool, reading: &Reading<'_>) -> Result<D
     })
 }
 
-/// What a component stands on can't be one of its objects: it would have to go before the component can.
+/// A component can't own its namespace or its CRD: they would have to be deleted before the component.
 fn refuse_own_ground(all: &[Dependent], reading: &Reading<'_>) -> Result<(), Error> {
     let is_ground = |one: &&Dependent| {
         is_namespace(one.id()) && one.id().name == reading.home
@@ -335,7 +335,7 @@ fn refuse_own_ground(all: &[Dependent], reading: &Reading<'_>) -> Result<(), Err
     }
 }
 
-/// No object twice; what others need comes before them, and goes after them.
+/// Checks that no object occurs twice, and that dependencies are applied first and deleted last.
 fn check(all: &[Dependent]) -> Result<(), Error> {
     let mut seen = HashSet::new();
     for one in all {
@@ -368,7 +368,7 @@ fn check(all: &[Dependent]) -> Result<(), Error> {
     Ok(())
 }
 
-/// The kind of an object: what kinds are looked up by.
+/// The group, version and kind of an object, as a lookup key.
 #[must_use]
 pub fn kind_of(id: &ManifestId) -> ManifestId {
     ManifestId {
@@ -379,7 +379,7 @@ pub fn kind_of(id: &ManifestId) -> ManifestId {
     }
 }
 
-/// The object that an item of an inventory names.
+/// The identifier of an inventory item.
 #[must_use]
 pub fn id_of(item: &InventoryItem) -> ManifestId {
     ManifestId {

@@ -1,9 +1,9 @@
-//! Digests: of a component, for all that decides what it comes to, and of each of its objects.
+//! Digests of a component's inputs and of each of its objects.
 //!
-//! The component's is the SHA-256 of the JSON `[{"annotations": …, "generation": …, "spec": …,
-//! "refs:<path>": …, "renderer": …}]` with sorted keys, where `<path>` is the way to a reference as a JSON list
-//! and `renderer` is there only for a generator that names its version. Left out are labels, name, status and
-//! finalizers, and annotations that say how an object came here and not what it is to be ([`LEFT_OUT`]).
+//! A component's digest is the SHA-256 of the JSON `[{"annotations": …, "generation": …, "spec": …, "refs:<path>": …,
+//! "renderer": …}]` with sorted keys. `<path>` is the path of a reference as a JSON list. `renderer` is present only if
+//! the generator has a version. The digest excludes labels, name, status, finalizers, and annotations that only record
+//! how the object was delivered ([`LEFT_OUT`]).
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,8 @@ use windlass_status::Digest;
 
 use crate::policy::ReconcilePolicy;
 
-/// Annotations that are left out, by how they begin: those of kubectl's and of our own record keeping and
-/// control. Others count: touching one makes the component's clock start anew.
+/// Prefixes of the annotations that the digest ignores. kubectl and Windlass use them for bookkeeping and control. A
+/// change to any other annotation restarts the component's timeout.
 pub const LEFT_OUT: [&str; 3] = [
     "kubectl.kubernetes.io/last-applied-configuration",
     "kubernetes-fleet.io/",
@@ -23,13 +23,13 @@ pub const LEFT_OUT: [&str; 3] = [
 /// Digest of an object that is applied once.
 pub const ONCE: &str = "__once__";
 
-/// The annotation of objects, and of events about their component, that holds a digest.
+/// Key of the digest annotation on objects and on events about their component.
 #[must_use]
 pub fn key(reconciler: &str) -> String {
     format!("{reconciler}/digest")
 }
 
-/// What a component's digest is made from.
+/// The inputs of a component's digest.
 #[derive(Clone, Copy, Debug)]
 pub struct Inputs<'a> {
     /// All its annotations.
@@ -38,9 +38,9 @@ pub struct Inputs<'a> {
     pub generation: i64,
     /// Its spec.
     pub spec: &'a Value,
-    /// Digests of what it refers to, by the way there as a JSON list.
+    /// Digests of its references. Each key is a path as a JSON list.
     pub references: &'a BTreeMap<String, String>,
-    /// Version of what makes its objects.
+    /// Version of its generator.
     pub renderer: Option<&'a str>,
 }
 
@@ -68,7 +68,7 @@ pub fn of_component(inputs: &Inputs<'_>) -> Digest {
     Digest::of_json(&json!([all]))
 }
 
-/// Digest of an object as it is wanted, as it stands in the object's annotation.
+/// Digest of a desired object, for its annotation.
 #[must_use]
 pub fn of_object(object: &Value, policy: ReconcilePolicy, component: Digest) -> String {
     if policy == ReconcilePolicy::Once {

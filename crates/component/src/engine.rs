@@ -1,5 +1,5 @@
-//! Applying and removing the objects of a component on its cluster: the shell around [`crate::look`] and
-//! [`crate::inventory`], over the apply engine of `crates/member`.
+//! Applies and removes the objects of a component. It carries out the decisions of [`crate::look`] and
+//! [`crate::inventory`] with the apply engine of `crates/member`.
 
 mod apply;
 mod remove;
@@ -26,7 +26,7 @@ use crate::owner::Owner;
 use crate::ready;
 use crate::status::InventoryItem;
 
-/// Requests of one component in flight at once.
+/// Maximum number of concurrent requests per component.
 const CONCURRENCY: usize = 8;
 
 /// See the module.
@@ -36,23 +36,23 @@ pub(crate) struct Engine {
     objects: ObjectWriter,
     discovery: Discovery,
     watches: Watches,
-    /// UID and generation that our last write left of an object.
+    /// UID and generation of each object after our last write.
     left: Mutex<HashMap<ManifestId, (String, i64)>>,
 }
 
-/// A component that is worked on.
+/// A component that is being reconciled.
 pub(crate) struct Work<'a> {
     pub key: &'a ObjectKey,
     pub owner: &'a Owner,
     pub now: Timestamp,
     /// Kinds that it provides besides those of its CRDs and APIServices.
     pub managed: &'a [ProvidedType],
-    /// As it is written, and then as things go.
+    /// Starts as the stored inventory, and tracks the progress.
     pub inventory: Vec<InventoryItem>,
 }
 
 impl Engine {
-    /// `wake` is told the key of a component whose objects have changed.
+    /// The engine calls `wake` with the key of a component whose objects have changed.
     pub fn new(reconciler: &'static str, client: Client, writer: Writer, wake: Wake) -> Self {
         let memory = Arc::<Memory>::default();
         let key = Owner::key(reconciler);
@@ -74,15 +74,15 @@ impl Engine {
         }
     }
 
-    /// Ends all watches.
+    /// Stops all watches.
     pub fn stop(&self) {
         self.watches.stop();
     }
 
-    /// How the kinds of objects are addressed; those that the cluster does not know are left out.
+    /// Discovers the kinds of objects. Omits kinds that the cluster does not serve.
     ///
     /// # Errors
-    /// When the cluster can't be asked.
+    /// Discovery fails.
     pub async fn kinds(
         &self,
         ids: impl Iterator<Item = &ManifestId>,
@@ -98,13 +98,13 @@ impl Engine {
         Ok(known)
     }
 
-    /// Says which kinds a component uses from now on.
+    /// Registers the kinds that a component uses.
     pub async fn claim(&self, key: &ObjectKey, kinds: &HashMap<ManifestId, KnownKind>) {
         let kinds: Vec<&KnownKind> = kinds.values().collect();
         self.watches.claim(&key.to_string(), &kinds).await;
     }
 
-    /// Forgets a component that is no more.
+    /// Forgets a deleted component.
     pub async fn forget(&self, key: &ObjectKey) {
         let name = key.to_string();
         self.watches.claim(&name, &[]).await;
@@ -130,7 +130,7 @@ impl Engine {
         };
     }
 
-    /// Whether an object's spec is as our last write left it, however the server writes values.
+    /// Whether an object's spec is unchanged since our last write, regardless of how the server normalizes values.
     fn is_as_left(&self, id: &ManifestId, live: &DynamicObject) -> bool {
         let left = self.left.lock();
         left.get(&id.any_version())

@@ -1,42 +1,42 @@
-//! What may go wrong in a pass, by what it says about the component.
+//! Reconcile errors, classified by their effect on the component.
 
 use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_member::applier::Refusal;
 
-/// An error of a generator, a hook, a reference or a request. Its text stands in the component's status and in
-/// events: let it hold no secret.
+/// An error from a generator, a hook, a reference or a request. Its message appears in the component's status and in
+/// events, so it must not contain secrets.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum Error {
-    /// It may pass by itself: the component is Pending, and tries again.
+    /// A transient error. The component is Pending, and the controller retries.
     #[error("{message}")]
     Retriable {
-        /// What is wrong, and what to do.
+        /// The problem, and how to fix it.
         message: String,
-        /// When to try again; none means after the component's retry interval.
+        /// Delay before the retry. Defaults to the component's retry interval.
         after: Option<Duration>,
     },
-    /// What the spec refers to is not there: the component is Pending until it is. Where a reference says so
-    /// ([`crate::reference::NotOnDeletion`]), that is no error once the component is being deleted.
+    /// A referenced object is missing. The component is Pending until it exists. During deletion, the controller
+    /// ignores this error for a [`crate::reference::NotOnDeletion`] reference.
     #[error("{0}")]
     Missing(String),
-    /// The cluster did not answer, or something has changed meanwhile: the component is Pending, and tries
-    /// again soon, and ever more rarely.
+    /// The cluster did not respond, or a concurrent change interfered. The component is Pending, and the controller
+    /// retries with backoff.
     #[error("{message}")]
     Outage {
         /// What happened.
         message: String,
-        /// How long the server asked to be left alone.
+        /// The retry delay that the server requested.
         after: Option<Duration>,
     },
-    /// Somebody has to act: the component is in state Error. It is tried again all the same, ever more rarely.
+    /// Somebody must act. The component is in state Error. The controller still retries with backoff.
     #[error("{0}")]
     Failed(String),
 }
 
 impl Error {
-    /// One that may pass by itself.
+    /// Creates a transient error.
     #[must_use]
     pub fn retriable(message: impl Into<String>, after: impl Into<Option<Duration>>) -> Self {
         Self::Retriable {
@@ -45,19 +45,19 @@ impl Error {
         }
     }
 
-    /// Whether it may pass without anybody mending the component.
+    /// Whether the error can resolve without a fix to the component.
     #[must_use]
     pub fn passes(&self) -> bool {
         !matches!(self, Self::Failed(_))
     }
 
-    /// The error with what was being done before it.
+    /// Prefixes the message with the operation that failed.
     #[must_use]
     pub fn context(self, what: &str) -> Self {
         self.reworded(|message| format!("{what}: {message}"))
     }
 
-    /// The error in other words.
+    /// Rewrites the message.
     #[must_use]
     pub fn reworded(mut self, words: impl FnOnce(&str) -> String) -> Self {
         match &mut self {
@@ -70,8 +70,8 @@ impl Error {
     }
 }
 
-/// An outage or a race passes; what the server refuses for good does not. What was not found was there, or was
-/// to be there, a moment ago.
+/// Outages and races are transient, and rejections are permanent. NotFound counts as a race: the object existed, or was
+/// expected to exist, a moment ago.
 impl From<ApiError> for Error {
     fn from(error: ApiError) -> Self {
         let message = error.message().to_owned();

@@ -1,5 +1,4 @@
-//! Objects that a Helm chart makes: a [`Generator`] over the renderer of add-ons, which runs Helm itself.
-//! Feature `helm`.
+//! A [`Generator`] for Helm charts. It uses the add-on renderer, which runs Helm. Requires the feature `helm`.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -18,12 +17,12 @@ use windlass_status::Digest;
 use crate::component::{Component, Context, Generator};
 use crate::error::Error;
 
-/// Renders that are kept, one per component, so that a pass over an unchanged one runs no Helm. Beyond so many
-/// components, some passes do.
+/// Maximum number of cached renders, one per component. An unchanged component runs Helm again only if there are more
+/// components than this.
 const KEPT: usize = 1024;
 
-/// Renders a chart with values that are made from the component. Objects without a namespace go where the
-/// component's do. Hooks of the chart are left out, as with Addons.
+/// Renders a chart with values derived from the component. Objects without a namespace get the component's default
+/// namespace. Chart hooks are skipped, as with Addons.
 pub struct HelmGenerator<V> {
     renderer: Arc<Renderer>,
     archive: Arc<[u8]>,
@@ -35,11 +34,11 @@ pub struct HelmGenerator<V> {
 }
 
 impl<V> HelmGenerator<V> {
-    /// One for a chart, of which `archive` is the packed form (`helm package`). `values` makes the values from
-    /// the component's context; they go over those of the chart.
+    /// Creates a generator. `archive` is the packaged chart (`helm package`). `values` computes values from the
+    /// component's context, and they override the chart's defaults.
     ///
     /// # Errors
-    /// When there is no usable Helm.
+    /// No usable Helm is available.
     pub async fn new(
         renderer: Arc<Renderer>,
         archive: impl Into<Arc<[u8]>>,

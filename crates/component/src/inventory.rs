@@ -1,5 +1,5 @@
-//! The inventory of a component: what it has, is about to have, and is about to lose. It is
-//! written down before anything is done that it tells of.
+//! The inventory lists the objects that a component has, will create, or will remove. The controller writes it before
+//! it changes those objects.
 
 use std::collections::{HashMap, HashSet};
 
@@ -12,11 +12,11 @@ use crate::dependent::{Dependent, ProvidedType, id_of, is_api_service, is_namesp
 use crate::error::Error;
 use crate::status::{InventoryItem, Phase};
 
-/// The inventory as it has to be before anything is applied: new objects are scheduled, changed ones again, and
-/// those that are no longer wanted for deletion. What is wanted comes first, in the order of the generator.
+/// Returns the inventory to write before applying. It schedules new and changed objects for application, and obsolete
+/// objects for deletion. Desired objects come first, in the generator's order.
 ///
 /// # Errors
-/// When a kind or a namespace is to go while objects that need it stay.
+/// A kind or a namespace would be deleted while other objects still need it.
 pub fn planned(wanted: &[Dependent], items: &[InventoryItem]) -> Result<Vec<InventoryItem>, Error> {
     let known: HashMap<ManifestId, &InventoryItem> = items
         .iter()
@@ -44,11 +44,11 @@ pub fn planned(wanted: &[Dependent], items: &[InventoryItem]) -> Result<Vec<Inve
     Ok(planned)
 }
 
-/// Whether an object needs what an item of the inventory stands for, as its namespace or kind.
+/// Whether an inventory item is an object's namespace or provides its kind.
 fn needs(one: &Dependent, item: &InventoryItem) -> bool {
     let id = id_of(item);
     let is_home = is_namespace(&id) && one.id().namespace.as_deref() == Some(id.name.as_str());
-    // What stays behind goes on providing.
+    // An orphaned item remains available.
     item.delete_policy.deletes_surplus() && (is_home || provides(item, one.id()))
 }
 
@@ -100,7 +100,7 @@ fn leaving(item: &InventoryItem) -> InventoryItem {
 }
 
 impl InventoryItem {
-    /// Whether it is about to go, or going.
+    /// Whether it is scheduled for deletion or being deleted.
     #[must_use]
     pub fn is_leaving(&self) -> bool {
         matches!(self.phase, Phase::ScheduledForDeletion | Phase::Deleting)
@@ -112,7 +112,7 @@ impl InventoryItem {
         types.filter_map(|text| ProvidedType::parse(text))
     }
 
-    /// Notes that it was applied.
+    /// Records that it was applied.
     pub(crate) fn applied(&mut self, created: bool, now: Timestamp) {
         self.phase = if created {
             Phase::Creating
@@ -122,7 +122,7 @@ impl InventoryItem {
         self.last_applied_at = Some(conditions::time(now));
     }
 
-    /// Notes how it stands. Once ready it stays in that phase until it is to differ: its status tells.
+    /// Records its readiness. The phase stays Ready until the desired state changes; `status` shows the current state.
     pub(crate) fn stands(&mut self, status: &str, is_ready: bool) {
         self.status = Some(status.to_owned());
         if is_ready {
@@ -137,10 +137,16 @@ impl InventoryItem {
     }
 }
 
-/// Which of the leaving items may go now: those of the lowest delete wave; of these first instances of kinds
-/// that another one provides, or the component itself (`managed`), then APIServices, while what serves them can
-/// still tell whether they are in use, then the rest, CRDs, and namespaces last. A namespace that is to be
-/// `deleted` waits for whatever of ours is in it, in whichever wave.
+/// Returns the indexes of the `leaving` items to remove next. The lowest delete wave comes first. Within a wave, the
+/// order is:
+///
+/// 1. Instances of kinds that another item or the component itself (`managed`) provides.
+/// 2. APIServices, while their servers can still report whether they are in use.
+/// 3. Objects of kinds not listed here.
+/// 4. CRDs.
+/// 5. Namespaces.
+///
+/// A namespace that will be `deleted` waits for all of the component's objects in it, regardless of their wave.
 #[must_use]
 pub fn next_to_go(
     items: &[InventoryItem],

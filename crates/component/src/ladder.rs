@@ -1,11 +1,10 @@
-//! How long is waited for what is under way: often at first, and ever more rarely. Watches tell
-//! of most changes sooner; this is for what no watch tells.
+//! Polling backoff for work in progress. Watches report most changes sooner; polling catches the rest.
 
 use std::time::Duration;
 
 use crate::status::Reason;
 
-/// Where one component stands on the ladder.
+/// The backoff state of one component.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Ladder {
     activity: Option<Reason>,
@@ -13,9 +12,9 @@ pub struct Ladder {
 }
 
 impl Ladder {
-    /// The next wait. Another activity starts from the foot, and so does the same one on `restart`.
+    /// Returns the next delay. A different `activity` resets the backoff, and so does `restart`.
     ///
-    /// | call | wait | passed by then |
+    /// | call | delay | total elapsed |
     /// |---|---|---|
     /// | 1 to 5 | 50, 100, 200, 400, 800 ms | 1.55 s |
     /// | 6 to 20 | 1 s | 16.55 s |

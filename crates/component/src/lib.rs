@@ -6,7 +6,7 @@
 //!
 //! ```text
 //!  watch ──▶ [controller] ──▶ load references ──▶ digest ──▶ [state]::open ──▶ generate ──▶ [inventory]
-//!                 ▲                                             │ it is another one             │ written down
+//!                 ▲                                             │ digest changed                │ stored
 //!                 │                                             ▼                               ▼
 //!              status ◀──────────────────────────────── [state]::close ◀──────────── apply by waves, remove
 //! ```
@@ -18,7 +18,8 @@
 //! | [`digest`] | detects changes |
 //! | [`state`], [`ladder`] | the state of a component, its timeout, and when to reconcile it again |
 //! | [`status`] | the fields of its status |
-//! | [`policy`], [`dependent`], [`inventory`], [`look`], [`owner`], [`ready`] | its objects, their order, and what each needs |
+//! | [`policy`], [`dependent`], [`inventory`] | its objects, their policies and their order |
+//! | [`look`], [`owner`], [`ready`] | what each object needs, who owns it, and whether it is ready |
 //! | `helm` (a feature) | a generator that renders Helm charts |
 //! | `object` | brings one object to its desired state, with the apply engine of `crates/member` |
 //! | `engine`, [`controller`] | waves, inventory and deletion; the loop around them |

@@ -1,4 +1,4 @@
-//! What one object of a component needs, given how it is wanted and how it is: a pure function.
+//! Decides what one object needs, from its desired and live state. Pure.
 
 use jiff::{SignedDuration, Timestamp};
 use kube::core::DynamicObject;
@@ -19,40 +19,40 @@ use crate::status::InventoryItem;
 pub enum Need {
     /// Nothing.
     Nothing,
-    /// To be made.
+    /// Create it.
     Create,
-    /// To be changed; `put_back`: because somebody has changed or taken what is wanted.
+    /// Update it.
     Change {
-        /// Somebody else's change is undone.
+        /// The update reverts somebody else's change or takeover.
         put_back: bool,
     },
-    /// To be applied once more, though it is as wanted: it is time.
+    /// Apply it again. It is up to date, but the reapply interval has passed.
     Again,
-    /// To be deleted first, and then made anew.
+    /// Delete it, then recreate it.
     Delete,
-    /// It is going, and is made anew when it is gone.
+    /// It is terminating. Recreate it when it is gone.
     Wait,
-    /// To be left alone, for it is somebody else's: whose.
+    /// Leave it alone, because it belongs to somebody else. The message names the owner.
     Refused(String),
 }
 
-/// What is known of an object besides.
+/// Further inputs to the decision.
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
     /// The component.
     pub owner: &'a Owner,
-    /// The reconciler, which annotations of ours begin with.
+    /// Name of the reconciler, which is the prefix of its annotations.
     pub reconciler: &'a str,
-    /// Its live object is as our last write left it, as far as we remember.
+    /// The live object is known to be unchanged since our last write.
     pub is_as_left: bool,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
 }
 
-/// What an object needs, by the table of [`windlass_member::decision`].
+/// Decides what an object needs, using the table in [`windlass_member::decision`].
 ///
-/// The annotation with the digest tells whether something else is wanted than before. An object that is as wanted is
-/// due once the reapply interval has passed. With the policy `Once`, nobody compares it.
+/// The digest annotation shows whether the desired state has changed. An up-to-date object is applied again after the
+/// reapply interval. An object with the policy `Once` is never compared.
 #[must_use]
 pub fn need(
     wanted: &Dependent,
@@ -89,12 +89,12 @@ pub fn need(
     }
 }
 
-/// Whether it is the very object that we applied.
+/// Whether the live object has the UID of the one that we applied.
 fn is_known(item: &InventoryItem, live: &DynamicObject) -> bool {
     item.uid.is_some() && item.uid == live.metadata.uid
 }
 
-/// An object's owner, as the table knows it; `is_known`: it is the very object that we applied.
+/// Converts an object's owner for the decision table. `is_known` means that we applied the object with this UID.
 pub(crate) fn ownership(whose: &Whose, is_known: bool) -> Ownership {
     match (whose, is_known) {
         (Whose::Ours, _) => Ownership::Ours,
@@ -105,7 +105,7 @@ pub(crate) fn ownership(whose: &Whose, is_known: bool) -> Ownership {
     }
 }
 
-/// Whether an object that the server doesn't let us change is deleted, to create it again.
+/// Whether to recreate an object when the server rejects an update.
 pub(crate) fn is_recreated(wanted: &Dependent, whose: &Whose) -> bool {
     let found = Found::Object {
         ownership: ownership(whose, false),
@@ -115,7 +115,7 @@ pub(crate) fn is_recreated(wanted: &Dependent, whose: &Whose) -> bool {
     decide(found, policy, || Content::Immutable) == Action::Recreate
 }
 
-/// A component's policies, as the table knows them.
+/// Converts a component's policies for the decision table.
 fn policy(policies: &Policies) -> Policy {
     Policy {
         adoption: match policies.adoption {

@@ -36,7 +36,7 @@ pub trait OwnedObject: Sync {
     fn kind(&self) -> ApiResource;
     /// Its manifest, with the label of the [`Selector`] and an owner reference.
     fn manifest(&self) -> &Manifest;
-    /// What it needs, by the table of [`windlass_member::decision`].
+    /// Decides what it needs, using the table in [`windlass_member::decision`].
     fn need(&self, live: Option<&DynamicObject>) -> Need;
     /// A JSON pointer to a part that the next change replaces as a whole, with everything that others have added.
     fn reset(&self, live: &DynamicObject) -> Option<&'static str>;
@@ -81,7 +81,7 @@ pub struct Incomplete {
     pub object: ManifestId,
     /// Its obstacle.
     pub obstacle: Obstacle,
-    /// When to try again; none: the rest was stopped, so retry with backoff.
+    /// When to retry. `None` means that the remaining objects were skipped: retry with backoff.
     pub retry: Option<Duration>,
 }
 

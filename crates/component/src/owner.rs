@@ -1,5 +1,5 @@
-//! Whose an object is: a hash of the owner in a label, which a watch selects by, and the owner
-//! in plain in the annotation of the same name.
+//! Ownership marks. A label holds a hash of the owner, which watches select on. An annotation with the same key holds
+//! the owner in plain text.
 
 use kube::core::ObjectMeta;
 use windlass_api::ObjectKey;
@@ -13,25 +13,25 @@ pub struct Owner {
     hash: String,
 }
 
-/// Whose an object is.
+/// Who owns an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Whose {
-    /// This component's.
+    /// This component owns it.
     Ours,
-    /// Another one's, or some controller's: whose.
+    /// The named component or controller owns it.
     Others(String),
-    /// Nobody's.
+    /// It has no owner.
     Nobodys,
 }
 
 impl Owner {
-    /// The owner that a component is. `cluster` is the UID of the cluster that the component is on: two
-    /// clusters may have components of one name, and a third one objects of both.
+    /// Creates the owner identity of a component. `cluster` is the UID of the component's cluster. Two clusters can
+    /// have components with the same name, and a third cluster can hold objects of both.
     #[must_use]
     pub fn new(reconciler: &'static str, cluster: &str, component: &ObjectKey) -> Self {
         let id = format!("{cluster}/{}/{}", component.namespace, component.name);
         let mut hash = Digest::of_bytes(id.as_bytes()).to_string();
-        // A label's value has room for 63 characters.
+        // A label value has at most 63 characters.
         hash.truncate(40);
         Self {
             reconciler,
@@ -40,7 +40,7 @@ impl Owner {
         }
     }
 
-    /// The label and the annotation that say whose an object is.
+    /// Key of the owner label and the owner annotation.
     #[must_use]
     pub fn key(reconciler: &str) -> String {
         format!("{reconciler}/owner-id")
@@ -67,7 +67,7 @@ impl Owner {
         Some(ObjectKey::namespaced(namespace, name))
     }
 
-    /// Whose an object is. One that some controller owns counts as that one's.
+    /// Returns who owns an object. An object without the label belongs to its controller owner, if it has one.
     #[must_use]
     pub fn whose(&self, meta: &ObjectMeta) -> Whose {
         let key = Self::key(self.reconciler);

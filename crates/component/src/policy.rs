@@ -1,8 +1,7 @@
-//! What an operator author, or an annotation on an object, says about how the objects of a component are treated.
+//! Policies for the objects of a component. Set them on the component, or with annotations on an object.
 //!
-//! Annotations are `<reconciler>/adoption-policy` and so on; their values may be spelled as the API does
-//! (`IfUnowned`) or with dashes (`if-unowned`). The annotation of an object goes before the component's
-//! setting.
+//! The annotations are `<reconciler>/adoption-policy` and so on. Write their values as in the API (`IfUnowned`) or with
+//! dashes (`if-unowned`). An annotation overrides the component's setting.
 
 use std::time::Duration;
 
@@ -15,86 +14,86 @@ use crate::error::Error;
 
 /// Lowest and highest wave.
 pub const ORDERS: std::ops::RangeInclusive<i32> = -32_768..=32_767;
-/// After so long an object is applied again though nothing differs.
+/// Default interval at which an unchanged object is applied again.
 pub const REAPPLY_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// What happens when an object is there already as it is to be made.
+/// What to do if an object already exists.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, Hash, JsonSchema)]
 pub enum AdoptionPolicy {
-    /// It is taken over if it is no other component's.
+    /// Adopt it unless it has another owner.
     #[default]
     IfUnowned,
-    /// That is an error.
+    /// Report an error.
     Never,
-    /// It is taken over.
+    /// Always adopt it.
     Always,
 }
 
 /// When an object is applied again.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, Hash, JsonSchema)]
 pub enum ReconcilePolicy {
-    /// When it is to differ, or was changed.
+    /// When its desired or live state changes.
     #[default]
     OnObjectChange,
-    /// Also when the component has another digest.
+    /// Also when the component's digest changes.
     OnObjectOrComponentChange,
-    /// Never, once it was applied.
+    /// Never after the first apply.
     Once,
 }
 
-/// How an object is changed.
+/// How to update an object.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, Hash, JsonSchema)]
 pub enum UpdatePolicy {
-    /// It is replaced as a whole; finalizers of others stay.
+    /// Replace the whole object, but keep the finalizers of others.
     #[default]
     Replace,
-    /// Server-side apply: fields of others stay, unless they are asked for.
+    /// Use server-side apply. Keep the fields of other managers, unless the manifest sets them.
     SsaMerge,
-    /// Server-side apply, after fields that somebody set with kubectl are taken back.
+    /// Take over the fields set with kubectl, then use server-side apply.
     SsaOverride,
-    /// It is deleted and made anew.
+    /// Delete and recreate it.
     Recreate,
 }
 
-/// What becomes of an object in the end.
+/// Whether to delete or orphan an object.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, Hash, JsonSchema)]
 pub enum DeletePolicy {
-    /// It is deleted, when it is no longer wanted and when the component goes.
+    /// Delete it when it is no longer generated, or when the component is deleted.
     #[default]
     Delete,
-    /// It stays, unowned.
+    /// Always keep it, without an owner.
     Orphan,
-    /// It stays when it is no longer wanted, and goes with the component.
+    /// Keep it when it is no longer generated. Delete it when the component is deleted.
     OrphanOnApply,
-    /// It goes when it is no longer wanted, and stays when the component goes.
+    /// Delete it when it is no longer generated. Keep it when the component is deleted.
     OrphanOnDelete,
 }
 
 /// What happens when an object's namespace does not exist.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum MissingNamespaces {
-    /// It is made. It is not the component's, and stays.
+    /// Create the namespace. The component does not own it and never deletes it.
     #[default]
     Create,
-    /// The object waits for it.
+    /// Wait for the namespace.
     DoNotCreate,
 }
 
 impl DeletePolicy {
-    /// Whether an object that is no longer wanted is deleted.
+    /// Whether to delete an object that is no longer generated.
     #[must_use]
     pub const fn deletes_surplus(self) -> bool {
         matches!(self, Self::Delete | Self::OrphanOnDelete)
     }
 
-    /// Whether an object goes with its component.
+    /// Whether to delete an object with its component.
     #[must_use]
     pub const fn deletes_in_the_end(self) -> bool {
         matches!(self, Self::Delete | Self::OrphanOnApply)
     }
 }
 
-/// How the objects of a component are treated unless they say otherwise themselves.
+/// Default policies for the objects of a component. An object's annotations override them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policies {
     /// See [`AdoptionPolicy`].
@@ -107,7 +106,7 @@ pub struct Policies {
     pub delete: DeletePolicy,
     /// See [`MissingNamespaces`].
     pub missing_namespaces: MissingNamespaces,
-    /// After so long an object is applied again though nothing differs.
+    /// Interval at which an unchanged object is applied again.
     pub reapply: Duration,
 }
 
@@ -124,7 +123,7 @@ impl Default for Policies {
     }
 }
 
-/// How one object is treated.
+/// The policies and waves of one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Treatment {
     /// The policies.
@@ -139,7 +138,7 @@ impl Treatment {
     /// Reads the annotations of an object.
     ///
     /// # Errors
-    /// When one has no meaning: which, and what it may be.
+    /// An annotation is invalid. The message names it and the allowed values.
     pub fn of(object: &Value, reconciler: &str, defaults: Policies) -> Result<Self, Error> {
         let annotations = Annotations { object, reconciler };
         let mut policies = defaults;
@@ -199,7 +198,7 @@ impl Annotations<'_> {
         all.get(format!("{}/{name}", self.reconciler))?.as_str()
     }
 
-    /// Which of the known words an annotation holds.
+    /// Returns the index of an annotation's value in `known`.
     fn word(&self, name: &str, known: &[&str]) -> Result<Option<usize>, Error> {
         let Some(given) = self.get(name) else {
             return Ok(None);

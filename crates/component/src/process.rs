@@ -1,4 +1,4 @@
-//! What the `main` of an operator needs: a client, and when to end.
+//! A client and a shutdown signal for an operator's `main`.
 
 use kube::Client;
 use prometheus::Registry;
@@ -6,10 +6,10 @@ use windlass_cluster::kubeconfig::find;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ConnectError, ConnectOptions, RequestCounter, clock, connect};
 
-/// A client for the cluster that the process runs in; outside of one, for the one that kubectl would use.
+/// Returns an in-cluster client. Outside a cluster, it connects to the cluster that kubectl would use.
 ///
 /// # Errors
-/// When there is no usable kubeconfig.
+/// There is no usable kubeconfig.
 pub async fn client() -> Result<Client, ConnectError> {
     clock::install_crypto();
     let kubeconfig = find(None).map_err(ConnectError::Unusable)?;
@@ -18,7 +18,7 @@ pub async fn client() -> Result<Client, ConnectError> {
     connect(&kubeconfig, &ConnectOptions::new("cluster"), &requests).await
 }
 
-/// Done when the process is asked to end, by SIGTERM or SIGINT; at once when that can't be known.
+/// Completes on SIGTERM or SIGINT. Completes immediately if the signal handlers can't be installed.
 pub async fn shutdown() {
     if let Ok(signal) = shutdown_signal() {
         signal.await;

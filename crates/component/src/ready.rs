@@ -1,4 +1,4 @@
-//! Whether an object of a component is ready: kstatus says Current, with three kinds that it is too kind to.
+//! An object is ready when kstatus reports Current. Three kinds need stricter checks.
 
 use jiff::Timestamp;
 use kube::core::DynamicObject;
@@ -7,29 +7,29 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::object::as_json;
 use windlass_status::kstatus::{self, Status};
 
-/// How an object stands.
+/// The readiness of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stand {
-    /// By kstatus.
+    /// Its status according to kstatus.
     pub status: Status,
     /// Whether it is ready.
     pub is_ready: bool,
-    /// Why it is not.
+    /// Why it is not ready.
     pub message: String,
 }
 
-/// Says how an object stands.
+/// Computes the readiness of an object.
 ///
 /// | kind | ready when kstatus says Current and |
 /// |---|---|
 /// | CustomResourceDefinition | it is Established and its NamesAccepted |
 /// | APIService | it is Available |
-/// | Job | it is Complete or Failed: kstatus alone is content with one that runs |
+/// | Job | it is Complete or Failed; kstatus alone accepts a running Job |
 /// | others | |
 #[must_use]
 pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
     let mut object = as_json(live);
-    // What came with a list does not say what it is.
+    // List items have no apiVersion or kind.
     object["apiVersion"] = id.api_version().into();
     object["kind"] = id.kind.as_str().into();
     let verdict = kstatus::compute(&object, now);
@@ -49,7 +49,7 @@ pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
             holds("Available"),
             "the server behind it is not available yet",
         ),
-        // One that failed has ended, too.
+        // A failed Job has finished, too.
         ("batch", "Job") if verdict.status == Status::Failed => {
             return Stand {
                 status: verdict.status,
@@ -72,10 +72,10 @@ pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
     }
 }
 
-/// Whether an object stands otherwise than before.
+/// Whether the readiness differs between two versions of an object.
 #[must_use]
 pub fn stands_otherwise(id: &ManifestId, was: &DynamicObject, is: &DynamicObject) -> bool {
-    // Of the rules only that of pods goes by time, and a pod that can't be scheduled is looked at again anyway.
+    // Only the rule for Pods depends on the time, and polling checks an unschedulable Pod again anyway.
     let now = Timestamp::UNIX_EPOCH;
     stand(id, was, now) != stand(id, is, now)
 }
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     fn of(group: &str, kind: &str, status: &Value) -> (Status, bool) {
-        // As it comes with a list.
+        // Like a list item, it has no apiVersion or kind.
         let live = json!({"metadata": {"name": "a"}, "status": status});
         let live: DynamicObject = serde_json::from_value(live).unwrap();
         let id = ManifestId {

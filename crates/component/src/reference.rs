@@ -1,12 +1,12 @@
-//! What a spec refers to: ConfigMaps and Secrets as a whole or by key, and what an author's own types load.
+//! References from a spec to ConfigMaps, Secrets, their keys, and custom sources.
 //!
-//! A reference is a field of one of these types, wherever it stands in the spec: in a list, a map, an option.
-//! They are found as the spec is serialised ([`walk`]), loaded at the beginning of each pass ([`load`]), and
-//! what was loaded goes into the component's digest: a change of it is a change of the component.
+//! A reference is a field with one of these types. It can be anywhere in the spec, including lists, maps and options.
+//! The library finds references by serializing the spec ([`walk`]) and loads them at the start of each reconcile
+//! ([`load`]). Their content is part of the digest, so a change to it counts as a change of the component.
 //!
-//! They are not found where serde itself hides of what type a value is: directly under `#[serde(flatten)]`, and as
-//! the content of a variant of an enum with `#[serde(tag = …)]` or `#[serde(untagged)]`; inside a struct that stands
-//! there they are. Asking for one that was not found is an error that says so.
+//! The library can't find a reference where serde hides its type: directly under `#[serde(flatten)]`, or as the content
+//! of a variant of an enum with `#[serde(tag = …)]` or `#[serde(untagged)]`. Wrap it in a struct there. Reading a
+//! reference that was not found returns an error that explains this.
 
 pub mod load;
 pub mod walk;
@@ -22,24 +22,24 @@ use windlass_status::Digest;
 
 use crate::error::Error;
 
-/// Marks a reference in what a spec is serialised to; JSON shows no trace of it.
+/// Marks a reference during serialization. It does not appear in JSON.
 pub(crate) const REFERENCE: &str = "windlass.dev/reference";
-/// Marks one that may be missing once the component is being deleted.
+/// Marks a reference that may be missing while the component is being deleted.
 pub(crate) const NOT_ON_DELETION: &str = "windlass.dev/not-on-deletion";
 
-/// A reference that an author defines.
+/// A custom reference type.
 ///
 /// Put it into the spec as [`Ref<Self>`], and register it with [`crate::Controller::reference`].
 pub trait Reference: Serialize + for<'de> Deserialize<'de> + Send + Sync + 'static {
-    /// Its name among the references of an operator.
+    /// A name that identifies this type among the operator's references.
     const KIND: &'static str;
-    /// What is loaded.
+    /// The loaded content.
     type Content: Any + Send + Sync;
 
-    /// Loads it. `namespace` is that of the component. Write this or [`Self::load_for`].
+    /// Loads the content. `namespace` is the component's namespace. Implement either this or [`Self::load_for`].
     ///
     /// # Errors
-    /// What is missing, and what to do: best as [`Error::retriable`].
+    /// The message should explain what is missing and how to fix it. Prefer [`Error::retriable`].
     fn load<'a>(
         &'a self,
         _client: &'a Client,
@@ -52,10 +52,10 @@ pub trait Reference: Serialize + for<'de> Deserialize<'de> + Send + Sync + 'stat
         Box::pin(async { Err(Error::Failed(what)) })
     }
 
-    /// Loads it, with the component at hand.
+    /// Loads the content, with access to the component.
     ///
     /// # Errors
-    /// As [`Self::load`].
+    /// See [`Self::load`].
     fn load_for<'a>(
         &'a self,
         client: &'a Client,
@@ -64,7 +64,7 @@ pub trait Reference: Serialize + for<'de> Deserialize<'de> + Send + Sync + 'stat
         self.load(client, referrer.namespace())
     }
 
-    /// Digest of what was loaded: another one is a change of the component.
+    /// Digest of the content. A new digest counts as a change of the component.
     fn digest(content: &Self::Content) -> Digest;
 }
 
@@ -92,14 +92,14 @@ impl<'a> Referrer<'a> {
         self.namespace
     }
 
-    /// The component itself; none if it is of another type.
+    /// The component, or `None` if it is not a `C`.
     #[must_use]
     pub fn component<C: Any>(&self) -> Option<&'a C> {
         self.component?.downcast_ref()
     }
 }
 
-/// Names a ConfigMap, all of whose data is loaded.
+/// Refers to all data of a ConfigMap.
 #[derive(Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct ConfigMapReference {
     /// Its name.
@@ -107,7 +107,7 @@ pub struct ConfigMapReference {
     pub name: String,
 }
 
-/// Names a value in a ConfigMap.
+/// Refers to one key of a ConfigMap.
 #[derive(Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct ConfigMapKeyReference {
     /// Name of the ConfigMap.
@@ -118,7 +118,7 @@ pub struct ConfigMapKeyReference {
     pub key: String,
 }
 
-/// Names a Secret, all of whose data is loaded.
+/// Refers to all data of a Secret.
 #[derive(Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct SecretReference {
     /// Its name.
@@ -126,7 +126,7 @@ pub struct SecretReference {
     pub name: String,
 }
 
-/// Names a value in a Secret.
+/// Refers to one key of a Secret.
 #[derive(Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct SecretKeyReference {
     /// Name of the Secret.
@@ -137,22 +137,22 @@ pub struct SecretKeyReference {
     pub key: String,
 }
 
-/// A [`Reference`] of an author's in a spec; in JSON it is what it holds.
+/// Wraps a custom [`Reference`] in a spec. It serializes as the inner value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Ref<T>(pub T);
 
-/// A reference that may be missing once the component is being deleted; in JSON it is what it holds.
+/// A reference that may be missing while the component is being deleted. It serializes as the inner value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct NotOnDeletion<T>(pub T);
 
-/// Whole ConfigMaps and Secrets, as they stand in JSON.
+/// The JSON form of a reference to a whole ConfigMap or Secret.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "object")]
 pub(crate) struct OfObject<'a> {
     pub name: Cow<'a, str>,
 }
 
-/// Their values, as they stand in JSON.
+/// The JSON form of a reference to one key.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "key")]
 pub(crate) struct OfKey<'a> {
@@ -165,7 +165,7 @@ pub(crate) const CONFIG_MAP_KEY: &str = "ConfigMapKey";
 pub(crate) const SECRET: &str = "Secret";
 pub(crate) const SECRET_KEY: &str = "SecretKey";
 
-/// A value under the name of its kind of reference.
+/// A value tagged with its reference kind.
 struct Named<'a, T>(&'static str, &'a T);
 
 impl<T: Serialize> Serialize for Named<'_, T> {

@@ -1,32 +1,36 @@
-//! How a component stands, and since when: a state machine, as a pure function.
+//! The state machine of a component. Pure.
 //!
-//! A pass asks [`open`] before it applies anything, and [`close`] when it knows what came of it. Of the rows
-//! below the first that fits counts; *late* means that the clock ([`windlass_status::clock`]) has run for at
-//! least the timeout when the pass began.
+//! A reconcile calls [`open`] before it applies anything, and [`close`] with the outcome. The first matching row
+//! applies. *Late* means that the clock ([`windlass_status::clock`]) had reached the timeout when the reconcile began.
+//! *Poll* means a delay from [`crate::ladder`].
 //!
-//! | # | what happened | `processingDigest` | `processingSince` | state, reason | next |
+//! | # | event | `processingDigest` | `processingSince` | state, reason | requeue |
 //! |---|---|---|---|---|---|
-//! | 1 | seen for the first time | – | – | Pending, FirstSeen | at once |
-//! | 2 | what it refers to can't be loaded, and that may pass | – | starts¹ | Pending, Retrying; late: Timeout | what is missing: 10 s; else as 7 |
-//! | 3 | its digest is another one | new | now | Pending, Restarting; with the first one as before | at once, ladder from its foot; by the ladder when it was so the last time, too |
-//! | 4 | its finalizer was added | – | – | – | at once |
-//! | 5 | not all is ready | – | starts | Processing, Processing | ladder |
-//! | 6 | the same, late | – | – | Error, Timeout | ladder |
-//! | 7 | an error that may pass | – | starts | Pending, Retrying | the error's time, or the retry interval; an outage: the queue's backoff |
+//! | 1 | first seen | – | – | Pending, FirstSeen | now |
+//! | 2 | transient error in a reference | – | starts¹ | Pending, Retrying; late: Timeout | missing: 10 s; else as 7 |
+//! | 3 | the digest changed | new | now | Pending, Restarting; unchanged for the first digest | now² |
+//! | 4 | the finalizer was added | – | – | – | now |
+//! | 5 | some objects are not ready | – | starts | Processing, Processing | poll |
+//! | 6 | the same, late | – | – | Error, Timeout | poll |
+//! | 7 | transient error | – | starts | Pending, Retrying | the error's delay, or the retry interval³ |
 //! | 8 | the same, late | – | – | Pending, Timeout | the same |
-//! | 9 | another error | – | starts | Error, Error | the queue's backoff |
+//! | 9 | any other error | – | starts | Error, Error | the queue's backoff |
 //! | 10 | the same, late | – | – | Error, Timeout | the queue's backoff |
-//! | 11 | all is ready, and the clock ran | – | cleared | Ready, Ready | at once, this one time |
-//! | 12 | all is ready, and the clock stood | – | – | Ready, Ready | requeue interval |
-//! | 13 | not all is ready any more | as rows 5 to 10 | | | |
+//! | 11 | all are ready, and the clock was running | – | cleared | Ready, Ready | now, once |
+//! | 12 | all are ready, and the clock was stopped | – | – | Ready, Ready | requeue interval |
+//! | 13 | some objects are no longer ready | as rows 5 to 10 | | | |
 //! | 14 | it is being deleted | cleared | cleared | Deleting or DeletionPending; never Timeout | see [`Deletion`] |
 //!
-//! ¹ *starts*: goes on if it runs, and starts now if it stands. In row 2 it does not start before there ever
-//! was a digest.
+//! ¹ *starts*: a running clock continues, and a stopped clock starts now. In row 2 it does not start before the first
+//! digest.
 //!
-//! While the clock runs, the controller looks again when time is up at the latest: a timeout is told when it is one.
+//! ² This resets the polling backoff. If the previous reconcile also restarted, the controller polls instead.
 //!
-//! A component that was ready and no longer is can time out, too (row 13).
+//! ³ An outage uses the queue's backoff.
+//!
+//! While the clock runs, the controller reconciles at the deadline at the latest, so it reports a timeout on time.
+//!
+//! A component that is no longer ready can time out, too (row 13).
 
 use std::time::Duration;
 
@@ -39,43 +43,43 @@ use windlass_status::{Digest, NewCondition, conditions, duration};
 use crate::error::Error;
 use crate::status::{ComponentStatus, READY, RECONCILING, Reason, STALLED, State};
 
-/// When what is missing is looked for again, should nothing tell of it before.
+/// Retry delay for a missing reference, unless a watch reports it sooner.
 pub const MISSING_AGAIN: Duration = Duration::from_secs(10);
 /// How long a status may go without a new `lastObservedAt`.
 pub const OBSERVED_EVERY: SignedDuration = SignedDuration::from_mins(5);
 
-/// How long things may take, and when to look again.
+/// The timeout and the requeue intervals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// From a digest to ready.
+    /// Time allowed to become ready after the digest changes.
     pub timeout: Duration,
-    /// From one look at what is ready to the next.
+    /// Interval between reconciles of a ready component.
     pub requeue: Duration,
-    /// From an error that may pass to the next try.
+    /// Retry delay after a transient error.
     pub retry: Duration,
 }
 
-/// What a pass starts from.
+/// The input of a reconcile.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
     /// The status as it was last written.
     pub previous: &'a ComponentStatus,
     /// Generation of the component.
     pub generation: i64,
-    /// How long things may take.
+    /// The timeout and the requeue intervals.
     pub timing: Timing,
-    /// When the pass began.
+    /// When the reconcile began.
     pub now: Timestamp,
 }
 
-/// What came of a pass.
+/// The outcome of a reconcile.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
     /// The finalizer was added.
     FinalizerAdded,
     /// Not all objects are ready.
     NotReady {
-        /// What is waited for.
+        /// The wait reason.
         waits_for: String,
         /// Whether the inventory has changed.
         progress: bool,
@@ -84,57 +88,57 @@ pub enum Outcome {
     Ready,
     /// Something went wrong.
     Failed(Error),
-    /// Nothing is done for it, as its author wishes.
+    /// The component is suspended.
     Suspended,
     /// It is being deleted.
     Deletion(Deletion),
 }
 
-/// How a deletion stands.
+/// The state of a deletion.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Deletion {
-    /// Objects are going.
+    /// Objects are being deleted.
     Processing {
-        /// Which.
+        /// The objects that the deletion waits for.
         waits_for: String,
         /// Whether the inventory has changed.
         progress: bool,
     },
-    /// Somebody else has to let go first.
+    /// Somebody else blocks the deletion.
     Blocked(String),
     /// Something went wrong.
     Failed(Error),
 }
 
-/// When to look again.
+/// When to reconcile again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// At once.
+    /// Immediately.
     Now,
-    /// After a while, and one to five per cent more.
+    /// After this delay, plus 1 to 5% of jitter.
     After(Duration),
-    /// By the ladder ([`crate::ladder`]) of this activity; `restart`: from its foot.
+    /// After the next polling delay ([`crate::ladder`]) for this activity.
     Ladder {
-        /// Another one starts from its foot.
+        /// A different activity resets the backoff.
         activity: Reason,
-        /// The inventory has changed.
+        /// Resets the backoff, because the inventory has changed.
         restart: bool,
     },
-    /// By the queue's backoff, and at least after that.
+    /// After the queue's backoff, but no sooner than this delay.
     Backoff(Option<Duration>),
 }
 
-/// What a pass comes to.
+/// The status and the requeue that result from a reconcile.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Decision {
-    /// The status as it is to be written; equal to the previous one when there is nothing to say.
+    /// The status to write. It equals the previous status if nothing has changed.
     pub status: ComponentStatus,
-    /// When to look again.
+    /// When to reconcile again.
     pub next: Next,
 }
 
-/// Rows 1 to 3: whether the pass ends before anything is applied. `loaded` is the component's digest, or why
-/// what it refers to can't be loaded.
+/// Rows 1 to 3. Returns a decision if the reconcile ends before it applies anything. `loaded` is the component's
+/// digest, or the error from loading its references.
 #[must_use]
 pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision> {
     if view.previous.observed_generation.unwrap_or(0) <= 0 {
@@ -155,7 +159,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
                 digest: Some(digest.to_string()),
                 since: Some(conditions::time(view.now).0),
             };
-            // One whose spec or references never read the same twice must not keep a worker busy.
+            // A component whose spec or references differ on every read must not keep a worker busy.
             let was = view.previous.ready().map(|ready| ready.reason.as_str());
             let next = match was == Some(Reason::Restarting.as_str()) {
                 true => Next::Ladder {
@@ -166,7 +170,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
             };
             let mut decision = view.decide(&said, clock, next);
             if view.previous.processing_digest.is_none() && view.previous.ready().is_some() {
-                // Nothing starts anew with the first one: what was said stays until there is more to say.
+                // The first digest is not a restart, so keep the previous state and conditions.
                 decision.status.state = view.previous.state;
                 decision
                     .status
@@ -179,7 +183,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
     }
 }
 
-/// Rows 4 to 14. The status of `view` is one of which [`open`] had nothing to say.
+/// Rows 4 to 14. Call it with a `view` for which [`open`] returned `None`.
 #[must_use]
 pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
     match outcome {
@@ -211,13 +215,13 @@ pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
     }
 }
 
-/// Whether a status is about that digest.
+/// Whether a status refers to this digest.
 fn is_about(status: &ComponentStatus, digest: Digest) -> bool {
     let about = status.processing_digest.as_deref();
     about.is_some_and(|about| digest.is(about))
 }
 
-/// What is said about a component.
+/// The state, reason and message to report.
 struct Said {
     state: State,
     reason: Reason,
@@ -234,7 +238,7 @@ impl Said {
     }
 }
 
-/// The clock as it is to stand.
+/// The clock fields of the new status.
 #[derive(Clone)]
 struct Clock {
     digest: Option<String>,
@@ -256,7 +260,7 @@ impl Clock {
         }
     }
 
-    /// Goes on, or starts: not before there was a digest.
+    /// Continues or starts the clock. It does not start before the first digest.
     fn running(status: &ComponentStatus, now: Timestamp) -> Self {
         let clock = Self::of(status);
         let about: Option<Digest> = clock.digest.as_deref().and_then(|text| text.parse().ok());
@@ -270,7 +274,7 @@ impl Clock {
 }
 
 impl View<'_> {
-    /// Not ready, and the clock runs: as said, or late.
+    /// Runs the clock for a component that is not ready. Reports the given state, or a timeout after the deadline.
     fn open_end(&self, state: State, reason: Reason, message: &str, next: Next) -> Decision {
         let clock = Clock::running(self.previous, self.now);
         let said = if clock::is_over(self.deadline(&clock), self.now) {
@@ -297,7 +301,7 @@ impl View<'_> {
         self.open_end(state, reason, &error.to_string(), self.after(error))
     }
 
-    /// When to look again after an error.
+    /// When to retry after an error.
     fn after(&self, error: &Error) -> Next {
         match error {
             Error::Retriable { after, .. } => Next::After(after.unwrap_or(self.timing.retry)),
@@ -370,7 +374,7 @@ impl View<'_> {
     }
 
     fn deadline(&self, clock: &Clock) -> Option<Timestamp> {
-        // A limit beyond the end of time is none.
+        // A timeout that overflows means no deadline.
         let timeout = SignedDuration::try_from(self.timing.timeout).ok();
         clock::deadline(clock.since?, timeout)
     }
@@ -392,7 +396,7 @@ impl View<'_> {
         }
     }
 
-    /// Ready, and what makes kstatus read the component right.
+    /// The Ready condition, and the conditions that kstatus needs.
     fn conditions(&self, said: &Said) -> Vec<windlass_api::Condition> {
         let ready = match said.state {
             State::Ready => Status::True,
@@ -430,7 +434,7 @@ impl View<'_> {
     }
 }
 
-/// The status with `lastObservedAt` as it is to be: moved with any other change, else every five minutes.
+/// Updates `lastObservedAt` if anything else in the status has changed, and otherwise every five minutes.
 #[must_use]
 pub fn settled(
     previous: &ComponentStatus,

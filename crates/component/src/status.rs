@@ -1,4 +1,4 @@
-//! The status of a component, which an operator author embeds into the status of a kind.
+//! The status of a component. Embed it in the status of your kind.
 
 use std::fmt;
 
@@ -8,23 +8,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::policy::{AdoptionPolicy, DeletePolicy, ReconcilePolicy, UpdatePolicy};
 
-/// Type of the one condition that always applies.
+/// Type of the only condition that is always present.
 pub const READY: &str = "Ready";
-/// Type of the condition of a component that needs somebody to act; absent when it does not.
+/// Type of the condition that is present only while somebody must act.
 pub const STALLED: &str = "Stalled";
-/// Type of the condition of a component that is on its way; absent when it is not.
+/// Type of the condition that is present only while the component is progressing.
 pub const RECONCILING: &str = "Reconciling";
 
-/// How a component stands.
+/// The state of a component.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Hash, JsonSchema)]
 pub enum State {
-    /// Everything is in place and ready.
+    /// All objects are applied and ready.
     Ready,
-    /// Something failed, or takes too long.
+    /// Something failed or timed out.
     Error,
     /// Its objects are applied, and not all of them are ready yet.
     Processing,
-    /// It waits, for what it refers to or for a retry.
+    /// It is waiting for a referenced object or for a retry.
     Pending,
     /// It is being deleted.
     Deleting,
@@ -33,7 +33,7 @@ pub enum State {
 }
 
 impl State {
-    /// The word in the API.
+    /// The value in the API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -53,7 +53,7 @@ impl fmt::Display for State {
     }
 }
 
-/// Why a component stands so: the reason of its condition Ready.
+/// The reason of a component's Ready condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// Seen for the first time.
@@ -62,26 +62,26 @@ pub enum Reason {
     Ready,
     /// Not everything is ready yet.
     Processing,
-    /// What it is to come to has changed: its clock has started anew.
+    /// The desired state has changed, and the timeout has restarted.
     Restarting,
-    /// Something that may pass by itself went wrong.
+    /// A transient error occurred.
     Retrying,
-    /// Something that does not pass by itself went wrong.
+    /// A permanent error occurred.
     Error,
-    /// It has been on its way for too long: the one word by which that is told, whatever the state.
+    /// It did not become ready in time. Every timeout has this reason, regardless of the state.
     Timeout,
-    /// Its author has suspended it.
+    /// The component is suspended.
     Suspended,
     /// Its objects are being deleted.
     DeletionProcessing,
     /// Its deletion waits for somebody else.
     DeletionBlocked,
-    /// Something that may pass by itself went wrong while it is deleted.
+    /// A transient error occurred during deletion.
     DeletionRetrying,
 }
 
 impl Reason {
-    /// The word in the API.
+    /// The value in the API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -100,39 +100,39 @@ impl Reason {
     }
 }
 
-/// What is known of a component. Written by its operator alone.
+/// The observed state of a component. Only its operator writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ComponentStatus {
-    /// Generation that the status is about.
+    /// Generation that the status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Generation that was last in place and ready.
+    /// Latest generation that was applied and ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied_generation: Option<i64>,
-    /// When it was last looked at; moves with another change of the status, or every five minutes.
+    /// When it was last reconciled. Updated with any other status change, or every five minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_observed_at: Option<Time>,
     /// When it last became ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_applied_at: Option<Time>,
-    /// Digest of all that decides what the component comes to; kept once it is ready.
+    /// Digest of all inputs to the desired state. It remains after the component is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
-    /// Since when it has been on its way; absent once it is ready.
+    /// When processing started. Absent once the component is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_since: Option<Time>,
-    /// When that will be too long; absent when it is not on its way.
+    /// When processing times out. Absent unless the component is progressing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_deadline: Option<Time>,
-    /// How often what it is to come to has changed.
+    /// How many times the desired state has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<i64>,
     /// Ready, and at most one of Reconciling and Stalled; those two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
-    /// How it stands.
+    /// The state of the component.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<State>,
     /// Its objects.
@@ -153,7 +153,7 @@ impl AsMut<Self> for ComponentStatus {
 }
 
 impl ComponentStatus {
-    /// The condition Ready.
+    /// The Ready condition.
     #[must_use]
     pub fn ready(&self) -> Option<&Condition> {
         windlass_status::conditions::find(self.conditions.as_deref().unwrap_or_default(), READY)
@@ -166,7 +166,7 @@ impl ComponentStatus {
     }
 }
 
-/// How far an object of a component is.
+/// The lifecycle phase of a component's object.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Hash, JsonSchema)]
 pub enum Phase {
     /// It is about to be applied.
@@ -175,16 +175,15 @@ pub enum Phase {
     Creating,
     /// It was changed, and is not ready yet.
     Updating,
-    /// It is, or was, ready as it is wanted now; `status` says whether it still is.
+    /// Its current version has become ready. `status` shows whether it still is.
     Ready,
-    /// It is no longer wanted, and about to go.
+    /// It is no longer generated and will be removed.
     ScheduledForDeletion,
-    /// It is going.
+    /// It is being deleted.
     Deleting,
 }
 
-/// One object of a component: written down before the object is, so that no crash leaves one that nobody
-/// knows of.
+/// One object of a component. The operator records it before creating it, so a crash leaves no untracked object.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InventoryItem {
@@ -200,13 +199,13 @@ pub struct InventoryItem {
     pub namespace: Option<String>,
     /// Name.
     pub name: String,
-    /// What became of it if it was there already.
+    /// What to do if it already exists.
     pub adoption_policy: AdoptionPolicy,
     /// When it is applied again.
     pub reconcile_policy: ReconcilePolicy,
-    /// How it is changed.
+    /// How to update it.
     pub update_policy: UpdatePolicy,
-    /// What becomes of it in the end.
+    /// Whether to delete or orphan it.
     pub delete_policy: DeletePolicy,
     /// Wave in which it is applied, lower ones first; absent means 0.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -214,20 +213,20 @@ pub struct InventoryItem {
     /// Wave in which it is deleted, lower ones first; absent means 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete_order: Option<i32>,
-    /// Kinds that it provides, as `kind.group`, of which `*` stands for all.
+    /// Kinds that it provides, as `kind.group`. The kind `*` matches all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub managed_types: Vec<String>,
-    /// Digest of the object as it is wanted.
+    /// Digest of the desired object.
     pub digest: String,
-    /// How far it is.
+    /// Its lifecycle phase.
     pub phase: Phase,
-    /// How it stands by kstatus; absent before it was applied.
+    /// Its status according to kstatus. Absent until it is applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<String>,
     /// When it was last applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_applied_at: Option<Time>,
-    /// UID of the object that it was applied to: another one of its name came from somebody else.
+    /// UID of the applied object. If the live object has another UID, somebody else created it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uid: Option<String>,
 }

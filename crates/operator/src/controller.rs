@@ -128,7 +128,7 @@ impl Controller {
         Ok((pass_of(&incomplete.object, incomplete.obstacle)?, next))
     }
 
-    /// The object of a kind that is this Runtime's own; none while it is another's.
+    /// The Runtime's object of a kind. `None` if it has another owner.
     fn own(&self, runtime: &Runtime, kind: Kind) -> Option<DynamicObject> {
         let found = self.world.owned(kind, &ObjectKey::of(runtime))?;
         let uid = runtime.metadata.uid.as_deref();
@@ -138,7 +138,7 @@ impl Controller {
         is_own.then_some(found)
     }
 
-    /// Whether a Service of this Runtime's is there to stay.
+    /// Whether the Runtime has a Service that is not terminating.
     fn has_service(&self, runtime: &Runtime) -> bool {
         self.own(runtime, Kind::Service)
             .is_some_and(|service| service.metadata.deletion_timestamp.is_none())

@@ -6,10 +6,10 @@ use windlass_cluster::lease::step::Timing;
 
 use super::*;
 
-/// Whether an operator tells people of a Runtime that it can't work on, with that gate before its writes.
+/// Whether an operator with this write gate sends an event for a failed reconcile.
 async fn tells(gate: Gate) -> bool {
     let registry = Registry::new();
-    // This server hangs up on everybody, so that an event shows as one that was dropped.
+    // This server closes every connection, so each event counts as dropped.
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
     let server = clock::spawn("server", async move {
@@ -46,7 +46,7 @@ async fn tells(gate: Gate) -> bool {
     counts.any(|one| one.get_counter().get_value() > 0.0)
 }
 
-/// The Runtime is well: another process goes on with it.
+/// The Runtime is healthy: another process takes over.
 #[tokio::test]
 async fn who_may_not_write_any_more_tells_of_no_failure() {
     assert!(tells(Gate::default()).await);

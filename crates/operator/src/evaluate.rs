@@ -1,29 +1,54 @@
-//! How a Runtime stands: one function from what is known of it to its whole status.
+//! Computes the whole status of a Runtime from its observed state.
 //!
-//! V = ConfigurationValid, P = Progressing, A = Available, R = Ready, D = Degraded; K is what kstatus reads it by,
-//! Reconciling (R) or Stalled (S), absent where it does not apply. A\* is True/RuntimeAvailable when some pod is
-//! available, of whichever version, else False/RuntimeUnavailable; False/ScaledToZero when none is asked for.
-//! The first row that holds:
+//! The first matching row applies:
 //!
-//! | # | what holds | V | P | A | R | D | K |
-//! |---|---|---|---|---|---|---|---|
-//! | 1 | it is being deleted | nothing is written | | | | | |
-//! | 2 | whether its Secrets are there can't be told | Unknown/ReferenceCheckFailed | False/ReconciliationFailed | A\* | False/ReconciliationFailed | True/ReconciliationFailed | R/ReconciliationFailed |
-//! | 3 | a Secret is missing | False/SecretNotFound | False/ConfigurationInvalid | A\* | False/ConfigurationInvalid | True/ConfigurationInvalid | S/ConfigurationInvalid |
-//! | 4 | an object could not be made or changed, or somebody else changes it again and again | True/ReferencesResolved | False/ReconciliationFailed | A\* | False/ReconciliationFailed | True/ReconciliationFailed | R/ReconciliationFailed; S where somebody has to act |
-//! | 5 | there is no Deployment yet, or an object of before has to go first | True | True/DeploymentProgressing | A\* | False/RuntimeNotReady | False/AsExpected | R/DeploymentProgressing |
-//! | 6 | 0 asked for, seen, none ready or available | True | False/ScaledToZero | False/ScaledToZero | True/ScaledToZero | False | |
-//! | 7 | 0 asked for, not there yet | True | True/DeploymentGenerationPending | False/RuntimeUnavailable | False/RuntimeNotReady | False | R/DeploymentGenerationPending |
-//! | 8 | the Deployment was looked at since it was changed, and says Progressing=False/ProgressDeadlineExceeded | True | False/DeploymentFailed | A\* | False/DeploymentFailed | True/ProgressDeadlineExceeded | S/ProgressDeadlineExceeded |
-//! | 9 | it was, and says ReplicaFailure=True | True | False/DeploymentFailed | A\* | False/DeploymentFailed | True/ReplicaFailure | S/ReplicaFailure |
-//! | 10 | the Deployment was changed and not looked at since | True | True/DeploymentGenerationPending | A\* | False/RuntimeNotReady | False | R/DeploymentGenerationPending |
-//! | 11 | it is not rolled out in full | True | True/DeploymentProgressing | A\* | False/RuntimeNotReady | False | R/DeploymentProgressing |
-//! | 12 | it is: all its pods, as many as asked for, are of the present version, ready and available, and it says Progressing=True/NewReplicaSetAvailable | True | False/ReconciliationComplete | True/RuntimeAvailable | True/RuntimeReady | False/AsExpected | |
+//! | # | situation |
+//! |---|---|
+//! | 1 | The Runtime is being deleted. The operator writes nothing. |
+//! | 2 | The operator can't check whether the Secrets exist. |
+//! | 3 | A Secret is missing. |
+//! | 4 | An object can't be created or updated, or somebody else keeps changing it. |
+//! | 5 | The Deployment does not exist yet, or an old object must be deleted first. |
+//! | 6 | The spec asks for 0 replicas, the Deployment has observed that, and no Pod is ready or available. |
+//! | 7 | The spec asks for 0 replicas, and the Deployment is still scaling down. |
+//! | 8 | The Deployment's generation is observed, and it reports Progressing=False/ProgressDeadlineExceeded. |
+//! | 9 | The Deployment's generation is observed, and it reports ReplicaFailure=True. |
+//! | 10 | The Deployment's generation is not observed yet. |
+//! | 11 | The rollout is incomplete. |
+//! | 12 | The rollout is complete. |
 //!
-//! 6 and 7 come before 8 and 9: what has failed before does not matter where nothing is to run. In the middle of a
-//! rollout the old pods are as many, ready and available as asked for, which is why 12 asks for more than that.
-//! What a Deployment says of its generation before says nothing of the present one: 8 and 9 ask for more than the
-//! condition, or a change that mends a failure would be called failed by it until the Deployment is looked at.
+//! A rollout is complete when the Deployment has the desired number of Pods, all of them are updated, ready and
+//! available, and it reports Progressing=True/NewReplicaSetAvailable.
+//!
+//! | # | ConfigurationValid | Progressing | Available | Ready |
+//! |---|---|---|---|---|
+//! | 2 | Unknown/ReferenceCheckFailed | False/ReconciliationFailed | by Pods | False/ReconciliationFailed |
+//! | 3 | False/SecretNotFound | False/ConfigurationInvalid | by Pods | False/ConfigurationInvalid |
+//! | 4 | True/ReferencesResolved | False/ReconciliationFailed | by Pods | False/ReconciliationFailed |
+//! | 5, 11 | True | True/DeploymentProgressing | by Pods | False/RuntimeNotReady |
+//! | 6 | True | False/ScaledToZero | False/ScaledToZero | True/ScaledToZero |
+//! | 7 | True | True/DeploymentGenerationPending | False/RuntimeUnavailable | False/RuntimeNotReady |
+//! | 8, 9 | True | False/DeploymentFailed | by Pods | False/DeploymentFailed |
+//! | 10 | True | True/DeploymentGenerationPending | by Pods | False/RuntimeNotReady |
+//! | 12 | True | False/ReconciliationComplete | True/RuntimeAvailable | True/RuntimeReady |
+//!
+//! *By Pods* means True/RuntimeAvailable if a Pod of any version is available, and otherwise False/RuntimeUnavailable.
+//! If the spec asks for 0 replicas, it means False/ScaledToZero.
+//!
+//! | # | Degraded | condition for kstatus |
+//! |---|---|---|
+//! | 2 | True/ReconciliationFailed | Reconciling/ReconciliationFailed |
+//! | 3 | True/ConfigurationInvalid | Stalled/ConfigurationInvalid |
+//! | 4 | True/ReconciliationFailed | Reconciling/ReconciliationFailed; Stalled if somebody must act |
+//! | 5, 11 | False/AsExpected | Reconciling/DeploymentProgressing |
+//! | 6, 12 | False/AsExpected | absent |
+//! | 7, 10 | False/AsExpected | Reconciling/DeploymentGenerationPending |
+//! | 8 | True/ProgressDeadlineExceeded | Stalled/ProgressDeadlineExceeded |
+//! | 9 | True/ReplicaFailure | Stalled/ReplicaFailure |
+//!
+//! Rows 6 and 7 come before 8 and 9, because an earlier failure does not matter if nothing should run. Row 12 checks
+//! more than the counts of ready and available Pods, because old Pods meet those during a rollout. Rows 8 and 9 require
+//! an observed generation. Otherwise, a stale condition would mark the change that fixes a failure as failed.
 
 mod deployment;
 mod say;
@@ -37,73 +62,73 @@ use windlass_status::NewCondition;
 use self::deployment::Observed;
 use crate::reasons::{Reason, Type};
 
-/// How far the pass came.
+/// The outcome of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Pass {
-    /// Whether the Secrets are there can't be told, and why not. Nothing was applied.
+    /// The check for the Secrets failed, for this reason. Nothing was applied.
     CheckFailed(String),
     /// These Secrets are missing, sorted. Nothing was applied.
     Missing(Vec<String>),
-    /// An object could not be made or changed: whether that passes, then which one, and why.
+    /// An object can't be created or updated. The message names the object and the cause.
     ApplyFailed(Failure, String),
-    /// An object of before has to go before it is made anew: which one. What comes after it was not applied.
+    /// The named object must be gone before it can be recreated. The objects after it were not applied.
     Waiting(String),
-    /// An object is not as it should be, since somebody else changes it again and again: which one. The others are.
+    /// Somebody else keeps changing the named object. The other objects are up to date.
     Quarrelled(String),
-    /// Every object is as it should be.
+    /// All objects are up to date.
     Applied,
 }
 
-/// Whether a failure passes by itself. It is tried again either way.
+/// Whether a failure is transient. The operator retries in both cases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// It may: an outage, a lack of credentials.
+    /// It may be transient, such as an outage or missing credentials.
     Passing,
-    /// Somebody has to act: an object of somebody else, a selector that can't be changed, a refusal of the server.
+    /// Somebody must act: the object has another owner, a selector is immutable, or the server rejects the request.
     Standing,
 }
 
-/// What is known of a Runtime.
+/// The observed state of a Runtime.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// The Runtime, with the status that it had.
+    /// The Runtime, with its previous status.
     pub runtime: &'a Runtime,
-    /// How far the pass came.
+    /// The outcome of the reconcile.
     pub pass: &'a Pass,
     /// Its own Deployment as it was last seen.
     pub deployment: Option<&'a Deployment>,
-    /// Whether its own Service is there.
+    /// Whether its own Service exists.
     pub has_service: bool,
 }
 
 /// A row of the table, 2 to 12.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Row {
-    /// Whether its Secrets are there can't be told.
+    /// The operator can't check whether the Secrets exist.
     CheckFailed = 2,
     /// A Secret is missing.
     SecretMissing = 3,
-    /// An object could not be made or changed, or does not stay as it should be.
+    /// An object can't be created or updated, or keeps drifting.
     ApplyFailed = 4,
-    /// There is no Deployment yet, or an object of before has to go first.
+    /// The Deployment does not exist yet, or an old object must be deleted first.
     NoDeployment = 5,
-    /// Nothing is asked for, and nothing runs.
+    /// The spec asks for 0 replicas, and none run.
     AtZero = 6,
-    /// Nothing is asked for, and something may still run.
+    /// The spec asks for 0 replicas, and some may still run.
     ToZero = 7,
-    /// The Deployment, as it is now, made no progress within its deadline.
+    /// The Deployment's current generation exceeded its progress deadline.
     DeadlineExceeded = 8,
-    /// The Deployment, as it is now, can't make pods.
+    /// The Deployment's current generation can't create Pods.
     ReplicaFailure = 9,
-    /// The Deployment was changed and not looked at since.
+    /// The Deployment's generation is not observed yet.
     Unobserved = 10,
-    /// It is not rolled out in full.
+    /// The rollout is incomplete.
     RollingOut = 11,
-    /// It is.
+    /// The rollout is complete.
     RolledOut = 12,
 }
 
-/// The row that holds; none for row 1.
+/// Returns the matching row, or `None` for row 1.
 #[must_use]
 pub fn row(view: &View<'_>) -> Option<Row> {
     if view.runtime.metadata.deletion_timestamp.is_some() {
@@ -116,7 +141,7 @@ pub fn row(view: &View<'_>) -> Option<Row> {
         Pass::Waiting(_) => return Some(Row::NoDeployment),
         Pass::Applied => {}
     }
-    // One that goes serves nobody for long; another one is made when it is gone.
+    // A terminating Deployment stops serving soon. The operator recreates it when it is gone.
     let is_there = |one: &&Deployment| one.metadata.deletion_timestamp.is_none();
     let Some(deployment) = view.deployment.filter(is_there) else {
         return Some(Row::NoDeployment);
@@ -142,7 +167,7 @@ pub fn row(view: &View<'_>) -> Option<Row> {
     })
 }
 
-/// The whole status; none for row 1. A transition time moves only with its condition's status.
+/// Returns the whole status, or `None` for row 1. A transition time changes only with its condition's status.
 #[must_use]
 pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     let row = row(view)?;
@@ -174,7 +199,7 @@ pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     })
 }
 
-/// Where a Runtime is reached from inside its cluster; none of one that has no name.
+/// The in-cluster URL of a Runtime. `None` if it has no name or namespace.
 #[must_use]
 pub fn endpoint(runtime: &Runtime) -> Option<String> {
     let name = runtime.metadata.name.as_deref()?;

@@ -1,7 +1,7 @@
-//! What is news about a Runtime, of all that its status says; see [`windlass_status::transitions`] for what news is.
+//! The events for a change of a Runtime's status. See [`windlass_status::transitions`] for the general rules.
 //!
-//! A condition is news when its status or its reason is another one, or it was not there before. Another message
-//! is none. In this order:
+//! A condition causes an event if it is new, or if its status or reason changes. A new message alone causes none. The
+//! events have this order:
 //!
 //! | condition | severity, reason | action |
 //! |---|---|---|
@@ -12,10 +12,9 @@
 //! | Ready is True, for another reason than ScaledToZero | Normal, RuntimeReady | ObserveRuntime |
 //! | Ready is True, ScaledToZero | Normal, RuntimeScaledToZero | ObserveRuntime |
 //!
-//! The `index` of each piece of news is what tells it from others of its reason, which are no repetition: the
-//! condition's reason.
+//! The `index` of an event is the condition's reason. It distinguishes events that share a reason but are not repeats.
 //!
-//! Besides, each pass that fails is told of by [`failure`]; who sends events makes a series of those that repeat.
+//! Each failed reconcile also causes a [`failure`] event. The sender combines repeats into a series.
 
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
@@ -29,7 +28,7 @@ const VALIDATE: &str = "ValidateConfiguration";
 const OBSERVE: &str = "ObserveRuntime";
 const RECONCILE: &str = "ReconcileRuntime";
 
-/// What is new. Without an old status, what holds now is new.
+/// Returns the events for a status change. Without an old status, every condition counts as new.
 #[must_use]
 pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Transition> {
     let before = old.and_then(|status| status.conditions.as_deref());
@@ -67,7 +66,7 @@ pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Tran
     news
 }
 
-/// What is told of a pass that failed, each time.
+/// The event for each failed reconcile.
 #[must_use]
 pub fn failure(why: &str) -> Transition {
     Transition {
@@ -86,7 +85,7 @@ struct Changed<'a> {
 }
 
 impl<'a> Changed<'a> {
-    /// The condition, if it has that status and is another one than before.
+    /// The condition, if it has this status and has changed.
     fn to(&self, type_: Type, wanted: Status) -> Option<&'a Condition> {
         let now = find(self.after, type_.as_str()).filter(|now| status(now) == wanted)?;
         let same = find(self.before, type_.as_str())
@@ -94,7 +93,7 @@ impl<'a> Changed<'a> {
         (!same).then_some(now)
     }
 
-    /// What was wrong and is no more.
+    /// The Degraded condition, if it has changed from True to False.
     fn healed(&self) -> Option<&'a Condition> {
         let was = find(self.before, Type::Degraded.as_str())?;
         let now = find(self.after, Type::Degraded.as_str())?;

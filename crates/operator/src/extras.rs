@@ -1,17 +1,17 @@
-//! What others have added to a Deployment that is not for them to add. Pure.
+//! Finds forbidden additions to a Deployment. Pure.
 //!
-//! Whether a live object has what is asked for, `windlass_member::compare` says; what it has besides does not matter
-//! there. In a Runtime's pods some of it does: the operator promises what runs there and as whom.
+//! `windlass_member::compare` checks that a live object has the desired fields, and ignores extra ones. Some extra
+//! fields matter in a Runtime's Pods, because the operator guarantees what runs there and as which user.
 //!
-//! | where | what must not be there |
+//! | where | forbidden |
 //! |---|---|
-//! | pod | further containers and volumes, init containers, the host's namespaces, a process namespace in common |
-//! | container | another command, a hook, further variables, ports and mounts, a second one of a name |
-//! | security context, volume, variable, port, mount | a field that is not asked for: privileges, a path or a port of the host |
+//! | Pod | extra containers and volumes, init containers, host namespaces, a shared process namespace |
+//! | container | another command, a hook, extra variables, ports and mounts, duplicate names |
+//! | security context, volume, variable, port, mount | extra fields, such as privileges, host paths or host ports |
 
 use serde_json::Value;
 
-/// The first thing that is too much, as a JSON pointer. `wanted` and `live` are Deployments.
+/// Returns a JSON pointer to the first forbidden addition. `wanted` and `live` are Deployments.
 #[must_use]
 pub fn first(wanted: &Value, live: &Value) -> Option<String> {
     let path = "/spec/template/spec";
@@ -58,7 +58,7 @@ fn context(wanted: &Value, live: &Value) -> Option<String> {
     surplus(&wanted[field], &live[field]).map(|found| format!("/{field}{found}"))
 }
 
-/// A list in which there is an item that is not wanted, or a second one of a key.
+/// Finds an extra item or a duplicate key in a list.
 fn more(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     let (wanted, live) = (items(wanted, list), items(live, list));
     let is_wanted = |item: &Value| wanted.iter().any(|known| known[key] == item[key]);
@@ -67,7 +67,7 @@ fn more(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     Some(format!("/{list}/{index}"))
 }
 
-/// What is too much inside the items of a list that are wanted.
+/// Finds an extra field in the desired items of a list.
 fn within(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     let wanted = items(wanted, list);
     let mut live = items(live, list).iter().enumerate();
@@ -82,7 +82,7 @@ fn items<'a>(of: &'a Value, list: &str) -> &'a [Value] {
     of[list].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A field that is set and not asked for, however deep.
+/// Finds an extra field at any depth.
 fn surplus(wanted: &Value, live: &Value) -> Option<String> {
     let mut fields = live.as_object()?.iter();
     fields.find_map(|(field, value)| {
@@ -95,12 +95,12 @@ fn surplus(wanted: &Value, live: &Value) -> Option<String> {
     })
 }
 
-/// What the API server fills in where nothing is asked for.
+/// Whether a value is a default of the API server.
 fn is_default(field: &str, value: &Value) -> bool {
     field == "procMount" && value == "Default"
 }
 
-/// The container that is wanted, wherever it stands in the list.
+/// Our container, at any position in the list.
 fn own_container(wanted: &Value, live: &Value) -> Option<Value> {
     let name = wanted.pointer("/containers/0/name")?;
     let mut containers = live["containers"].as_array()?.iter();
@@ -211,7 +211,7 @@ mod tests {
                 json!({"name": "PROXY", "value": "x"}),
                 "/containers/0/env/11",
             ),
-            // Of two of a name the last one counts.
+            // The last variable with a name wins.
             (
                 "/containers/0/env",
                 json!({"name": "RUNTIME_PORT", "value": "1"}),
@@ -276,7 +276,7 @@ mod tests {
         assert_eq!(first(&wanted(), &live).as_deref(), expected);
     }
 
-    /// What a container says of itself goes before what its pod says.
+    /// A container's settings override those of its Pod.
     #[test]
     fn whom_the_pod_runs_as_is_said_of_its_container_too() {
         let wanted = wanted();

@@ -18,9 +18,9 @@ pub(crate) struct Metrics {
     errors: IntCounter,
 }
 
-/// How a Runtime stands, in one word.
+/// The values of the label `state`.
 const STATES: [&str; 5] = ["ready", "degraded", "progressing", "unknown", UNREADABLE];
-/// What is stored is no Runtime.
+/// The stored object is not a valid Runtime.
 const UNREADABLE: &str = "unreadable";
 
 impl Metrics {
@@ -70,7 +70,7 @@ impl Metrics {
         self.runtimes.with_label_values(&[state]).get()
     }
 
-    /// A look is over.
+    /// Records a finished reconcile.
     pub(crate) fn looked(&self, took: Duration, has_failed: bool) {
         self.duration.observe(took.as_secs_f64());
         if has_failed {
@@ -78,7 +78,7 @@ impl Metrics {
         }
     }
 
-    /// A look has said in the status that it failed.
+    /// Records a reconcile that reported a failure in the status.
     pub(crate) fn failed(&self) {
         self.errors.inc();
     }

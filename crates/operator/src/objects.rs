@@ -1,16 +1,16 @@
-//! What is made of a Runtime. A pure function of its name, its UID and its spec: the same Runtime gives the same
-//! objects, byte for byte.
+//! Builds the objects of a Runtime. This is a pure function of its name, UID and spec: the same Runtime produces the
+//! same objects, byte for byte.
 //!
 //! | object | what it is for |
 //! |---|---|
-//! | ConfigMap | the environment of the pods; its checksum stands on them, so that a change restarts them |
+//! | ConfigMap | the environment of the pods; they carry its checksum, so a change restarts them |
 //! | ServiceAccount | the pods' own identity, without a token |
 //! | Service | its port leads to the port `http` of the pods |
 //! | Deployment | the pods |
 //! | PodDisruptionBudget | one pod at a time is evicted |
 //!
-//! All have the Runtime's name and namespace, its controller owner reference and no finalizer. What one needs is
-//! applied before it.
+//! All objects have the Runtime's name and namespace, a controller owner reference to it, and no finalizer.
+//! Dependencies are applied first.
 
 mod pods;
 
@@ -23,7 +23,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::runtime::{self, Runtime, RuntimeSpec, ServiceType};
 use windlass_status::Digest;
 
-/// Label of everything that the operator makes; its watches are scoped to it.
+/// Label on every object that the operator creates. Its watches select on this label.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Value of [`MANAGED_BY`].
 pub const OPERATOR: &str = "windlass-operator";
@@ -31,13 +31,12 @@ pub const OPERATOR: &str = "windlass-operator";
 pub const NAME: &str = "windlass-runtime";
 /// Name of the pods' container.
 pub const CONTAINER: &str = "runtime";
-/// On each object, annotation: SHA-256 of what was asked of it. It is what shows that something is no longer asked
-/// for.
+/// Annotation on each object: the SHA-256 of its manifest. It reveals when a field was removed from the manifest.
 pub const APPLIED: &str = "workloads.windlass.dev/applied";
-/// On the pods, annotation: SHA-256 of the ConfigMap's data.
+/// Annotation on the Pods: the SHA-256 of the ConfigMap's data.
 pub const CONFIG_CHECKSUM: &str = "workloads.windlass.dev/config-checksum";
 
-/// Kind of an object that is made of a Runtime, in the order in which they are applied.
+/// The kinds of a Runtime's objects, in apply order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Kind {
     /// ConfigMap.
@@ -101,7 +100,7 @@ impl Kind {
 pub struct Owned {
     /// Its kind.
     pub kind: Kind,
-    /// All that is asked of it.
+    /// Its desired state.
     pub manifest: Value,
 }
 
@@ -121,20 +120,20 @@ impl Default for Deadline {
 /// Which environment variables the pods get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Variables {
-    /// `RUNTIME_*`, as from earlier versions of the operator.
+    /// Only `RUNTIME_*`, as in earlier versions of the operator.
     Neutral,
-    /// Those, and the `TRUSSIUM_*` that Trussium's image reads.
+    /// `RUNTIME_*`, and the `TRUSSIUM_*` variables that Trussium's image reads.
     All,
 }
 
-/// The objects of a Runtime, in the order in which they are applied; none of one without name, namespace or UID,
-/// which the API server gives to each.
+/// Returns the objects of a Runtime, in apply order. The list is empty if the Runtime has no name, namespace or UID. A
+/// Runtime from the API server has all three.
 #[must_use]
 pub fn objects(runtime: &Runtime, deadline: Deadline) -> Vec<Owned> {
     objects_with(runtime, deadline, Variables::All)
 }
 
-/// The same, with a choice of variables.
+/// Like [`objects()`], with a choice of variables.
 #[must_use]
 pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables) -> Vec<Owned> {
     let Some(of) = Of::new(runtime, variables) else {
@@ -165,7 +164,7 @@ pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables)
         .collect()
 }
 
-/// Whose objects they are.
+/// The Runtime that owns the objects.
 struct Of<'a> {
     name: &'a str,
     namespace: &'a str,
@@ -183,7 +182,7 @@ impl<'a> Of<'a> {
         })
     }
 
-    /// What a selector holds, which can't be changed later: no more than needed.
+    /// The selector labels. Selectors are immutable, so the set is minimal.
     fn selector(&self) -> Map<String, Value> {
         map([
             ("app.kubernetes.io/name", NAME),
@@ -200,12 +199,12 @@ impl<'a> Of<'a> {
         labels
     }
 
-    /// What the pods are told that is no secret. What the spec leaves open, the image decides.
+    /// The non-secret environment of the Pods. The image's defaults apply to anything that the spec omits.
     fn environment(&self, spec: &RuntimeSpec) -> Value {
         let provider = &spec.provider;
         let timeouts = spec.timeouts.unwrap_or_default();
         let seconds = |number: Option<i32>| number.map(|number| number.to_string());
-        // What it is called for any image, and for Trussium's.
+        // Each entry has the generic name, the name for Trussium's image, and the value.
         let entries = [
             (
                 "RUNTIME_PORT",
@@ -238,7 +237,7 @@ impl<'a> Of<'a> {
                 "TRUSSIUM_RUNTIME__GRACEFUL_SHUTDOWN_SECONDS",
                 Some(spec.drain_seconds().to_string()),
             ),
-            // It listens on the loopback interface unless told otherwise.
+            // Trussium listens on the loopback interface by default.
             ("", "TRUSSIUM_RUNTIME__HOST", Some("0.0.0.0".to_owned())),
             ("", "TRUSSIUM_ENVIRONMENT", Some("production".to_owned())),
         ];

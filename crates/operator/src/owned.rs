@@ -1,6 +1,6 @@
 //! What happens to one object of a Runtime. Pure.
 //!
-//! The table of [`windlass_member::decision`] decides. This module tells it how an object stands:
+//! The table in [`windlass_member::decision`] decides. This module classifies the object for it:
 //!
 //! | object on the cluster | [`Ownership`] or [`Content`] |
 //! |---|---|
@@ -32,24 +32,24 @@ use windlass_member::object::{annotation, as_json};
 use crate::extras;
 use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, objects_with};
 
-/// What has to be done.
+/// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// Nothing.
     Leave,
-    /// Nothing until it is gone, which wakes.
+    /// Wait until it is gone. Its deletion triggers a reconcile.
     Wait,
-    /// It is made.
+    /// Create it.
     Create,
-    /// It is changed; what others have set besides stays.
+    /// Update it, and keep the fields that others have added.
     Apply,
-    /// It is changed, and what others have set goes.
+    /// Update it, and remove the fields that others have added.
     Reclaim,
-    /// Nothing, and somebody has to act: what is wrong, and what to do.
+    /// Do nothing, because somebody must act. The message explains the problem and the fix.
     Refuse(String),
 }
 
-/// The Runtime that asks.
+/// The Runtime that is being reconciled.
 #[derive(Clone, Copy, Debug)]
 pub struct Owner<'a> {
     /// Its name.
@@ -164,15 +164,15 @@ fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
     }
 }
 
-/// Where an object is not as it is wanted, as a JSON pointer. Asked of the server's answer to an apply, it is what was
-/// changed on its way.
+/// Returns a JSON pointer to the first difference from the desired state. In the response to an apply, that is a field
+/// that the cluster has mutated.
 #[must_use]
 pub fn astray(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
     lack(wanted, live).or_else(|| surplus(kind, wanted, live))
 }
 
-/// Which environment variables a Runtime's pods get. Those that an earlier version of the operator has made keep what they
-/// have until something else about them changes: an upgrade restarts none.
+/// Selects the environment variables of a Runtime's Pods. Pods from an earlier operator version keep their variables
+/// until something else in them changes, so an upgrade restarts no Pod.
 #[must_use]
 pub fn variables(runtime: &Runtime, deadline: Deadline, live: Option<&DynamicObject>) -> Variables {
     let neutral = objects_with(runtime, deadline, Variables::Neutral);
@@ -217,7 +217,7 @@ fn is_made_by_us(live: &DynamicObject) -> bool {
     is_labelled(live) && live.annotations().contains_key(APPLIED)
 }
 
-/// Whether an object has the label that the operator's watches go by.
+/// Whether an object has the label that the operator's watches select on.
 fn is_labelled(object: &DynamicObject) -> bool {
     let by = object.labels().get(MANAGED_BY);
     by.is_some_and(|by| by == OPERATOR)
@@ -344,7 +344,7 @@ mod tests {
         }
     }
 
-    /// As the API server stores it: what is empty it drops.
+    /// The API server drops empty values when it stores an object.
     fn stored(value: &Value) -> Value {
         match value {
             Value::Object(fields) => {
@@ -411,7 +411,7 @@ mod tests {
         );
     }
 
-    /// Pods from before an upgrade are not restarted by it, and get what is new with their next change.
+    /// An upgrade does not restart existing Pods. They get the new variables with their next change.
     #[test]
     fn an_upgrade_restarts_no_pods() {
         let runtime: Runtime = serde_json::from_value(json!({

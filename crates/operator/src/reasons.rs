@@ -5,24 +5,24 @@ use std::fmt;
 /// Type of a condition of a Runtime, in the order in which the status lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Type {
-    /// What the spec refers to is there.
+    /// All referenced objects exist.
     ConfigurationValid,
-    /// Something is on its way.
+    /// A change is in progress.
     Progressing,
-    /// Some pod serves, of whichever version.
+    /// At least one Pod of any version is serving.
     Available,
-    /// All pods that the spec asks for run it as it is now.
+    /// All desired Pods run the current spec.
     Ready,
     /// Something is wrong.
     Degraded,
-    /// It is on its way (kstatus); absent when it is not.
+    /// For kstatus: present only while the Runtime is progressing.
     Reconciling,
-    /// It does not get on by itself (kstatus); absent when it does.
+    /// For kstatus: present only while somebody must act.
     Stalled,
 }
 
 impl Type {
-    /// Those that a status always has.
+    /// The types that every status has.
     pub const STANDING: [Self; 5] = [
         Self::ConfigurationValid,
         Self::Progressing,
@@ -49,29 +49,29 @@ impl Type {
 /// Reason of a condition of a Runtime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Reason {
-    /// Every Secret is there.
+    /// All Secrets exist.
     ReferencesResolved,
     /// A Secret is missing.
     SecretNotFound,
-    /// Whether the Secrets are there can't be told.
+    /// The operator can't check whether the Secrets exist.
     ReferenceCheckFailed,
-    /// A Secret is missing: said by the conditions that follow from it.
+    /// A Secret is missing. The conditions that this affects use this reason.
     ConfigurationInvalid,
-    /// An object can't be made, changed or looked up; it is tried again.
+    /// An object can't be created, updated or read. The operator retries.
     ReconciliationFailed,
     /// Everything is done.
     ReconciliationComplete,
-    /// The Deployment is on its way.
+    /// The Deployment is rolling out.
     DeploymentProgressing,
-    /// The Deployment has not been looked at since it was changed.
+    /// The Deployment's generation is not observed yet.
     DeploymentGenerationPending,
-    /// The Deployment does not get on.
+    /// The Deployment can't make progress.
     DeploymentFailed,
-    /// Nothing is asked for.
+    /// The spec asks for 0 replicas.
     ScaledToZero,
-    /// Some pod serves.
+    /// At least one Pod is serving.
     RuntimeAvailable,
-    /// No pod serves.
+    /// No Pod is serving.
     RuntimeUnavailable,
     /// All pods are ready.
     RuntimeReady,
@@ -81,7 +81,7 @@ pub enum Reason {
     AsExpected,
     /// The Deployment made no progress within its deadline.
     ProgressDeadlineExceeded,
-    /// The Deployment can't make pods.
+    /// The Deployment can't create Pods.
     ReplicaFailure,
 }
 

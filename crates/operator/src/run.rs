@@ -1,4 +1,4 @@
-//! The operator's process: connect, watch, lead, work, end.
+//! The operator's process: startup, watches, leader election, workers and shutdown.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -23,16 +23,15 @@ const WORKERS: usize = 8;
 /// How the operator runs.
 #[derive(Clone, Debug)]
 pub struct OperatorOptions {
-    /// Kubeconfig of the API server; none means the cluster that the process runs in, outside of one the user's
-    /// kubeconfig.
+    /// Path of the kubeconfig. Defaults to the in-cluster configuration, or to the user's kubeconfig outside a cluster.
     pub kubeconfig: Option<PathBuf>,
-    /// The one namespace whose Runtimes count; none means all.
+    /// The namespace to watch for Runtimes. `None` means all.
     pub namespace: Option<String>,
-    /// Where metrics and probes are served; none means nowhere.
+    /// Address for metrics and probes. `None` disables them.
     pub metrics_bind_address: Option<SocketAddr>,
     /// Namespace of the lease.
     pub leader_election_namespace: String,
-    /// Times of the leader election; none means that this process leads without one.
+    /// Timing of the leader election. With `None`, this process leads without an election.
     pub leader_election: Option<Timing>,
 }
 
@@ -42,7 +41,7 @@ pub enum OperatorError {
     /// The kubeconfig can't be read.
     #[error("the kubeconfig can't be read: {0}")]
     Kubeconfig(String),
-    /// The API server can't be connected to.
+    /// The connection to the API server failed.
     #[error(transparent)]
     Connect(#[from] ConnectError),
     /// A metric is registered twice: a bug.
@@ -51,7 +50,7 @@ pub enum OperatorError {
     /// Metrics can't be served.
     #[error("metrics can't be served on {0}: {1}")]
     Serve(SocketAddr, std::io::Error),
-    /// Another process leads, or may: this one ends, and must be restarted.
+    /// Another process is or may be the leader. This one exits and must be restarted.
     #[error("this process is no longer the leader: {0}; it exits so that it can be restarted")]
     LeadershipLost(String),
 }
@@ -108,7 +107,7 @@ impl Controllers for Controller {
     }
 }
 
-/// The usual one, unless a test sets another one.
+/// The default deadline, unless a test overrides it.
 fn deadline() -> Deadline {
     testing::setting("WINDLASS_PROGRESS_DEADLINE_SECONDS")
         .and_then(|seconds| seconds.parse().ok())

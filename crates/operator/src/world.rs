@@ -23,14 +23,14 @@ use windlass_component::owned::{OwnedKind, OwnedWatches, Selector};
 use crate::metrics::Metrics;
 use crate::objects::{Kind, MANAGED_BY, OPERATOR};
 
-/// A Runtime, or why what is stored is none: it must not hide the others.
+/// A Runtime or its parse error. An invalid Runtime must not hide the others.
 type Guarded = DeserializeGuard<Runtime>;
 
 /// See the module. Clones share everything.
 #[derive(Clone)]
 pub(crate) struct World {
     runtimes: Cache<Guarded>,
-    /// Whether Secrets exist: nobody here knows what they hold.
+    /// Tracks whether Secrets exist. The operator never reads their data.
     pub(crate) secrets: Arc<ReferenceWatches>,
     pub(crate) owned: OwnedWatches,
     pub(crate) queue: Queue<ObjectKey>,
@@ -72,7 +72,7 @@ impl World {
         }
     }
 
-    /// The Runtime of a key; none where what is stored can't be read.
+    /// The Runtime with this key. `None` if it is missing or unreadable.
     pub(crate) fn runtime(&self, key: &ObjectKey) -> Option<Runtime> {
         let guarded = self.runtimes.get(key)?;
         guarded.0.as_ref().ok().cloned()
@@ -93,7 +93,7 @@ impl World {
         written.map(drop)
     }
 
-    /// An object of a kind that the operator has made.
+    /// An object that the operator has created.
     pub(crate) fn owned(&self, kind: Kind, key: &ObjectKey) -> Option<DynamicObject> {
         self.owned.get(&kind.resource(), key)
     }
@@ -198,7 +198,7 @@ mod tests {
         assert!(woken(&queue).await, "it is gone");
     }
 
-    /// A schema of another version may let pass what this one does not take.
+    /// The schema of another version may accept values that this version rejects.
     #[tokio::test]
     async fn one_that_can_not_be_read_hides_no_other() {
         let queue = Queue::new();

@@ -1,5 +1,5 @@
-//! One pass over one component. What is written is in an order of which every prefix is valid: the finalizer
-//! before anything that it guards, the inventory before what it tells of.
+//! One reconcile of one component. It can stop safely after any write: it adds the finalizer before the objects that
+//! the finalizer guards, and writes the inventory before the objects that it lists.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -29,17 +29,17 @@ use crate::reference::walk::references;
 use crate::state::{Decision, Deletion, Next, Outcome, Timing, View, close, open};
 use crate::status::{ComponentStatus, InventoryItem};
 
-/// Longest part of a pass that may hang: after that it is given up.
+/// Timeout for each part of a reconcile that could hang.
 const LONGEST: Duration = Duration::from_secs(600);
 
-/// A component on its way through a pass.
+/// The state of one reconcile.
 struct Pass<C: Component> {
     key: ObjectKey,
-    /// As it was read, and as it is written.
+    /// The component as it was read. Writes update its metadata.
     object: C,
-    /// The framework's status as it was read.
+    /// The library's part of the status, as it was read.
     previous: ComponentStatus,
-    /// The author's, as hooks leave it.
+    /// The author's status, including changes by hooks.
     status: C::Status,
     settings: Settings,
     owner: Owner,
@@ -48,10 +48,10 @@ struct Pass<C: Component> {
 }
 
 impl<C: Component> Shared<C> {
-    /// Takes the next step for a component; none when there is nothing to come back for.
+    /// Reconciles a component. Returns `None` if it needs no requeue.
     ///
     /// # Errors
-    /// When its status can't be written: everything else stands in the status.
+    /// The status can't be written. The status reports all other errors.
     pub(super) async fn pass(&self, key: &ObjectKey) -> Result<Option<Next>, ApiError> {
         let Some(component) = self.components.get(key) else {
             self.engine.forget(key).await;
@@ -94,7 +94,7 @@ impl<C: Component> Shared<C> {
             return self.settle(pass, decision).await.map(Some);
         }
         let Ok((loaded, _)) = known else {
-            // A pass over what can't be loaded ends above.
+            // `open` has already ended the reconcile if loading failed.
             return Ok(Some(Next::Backoff(None)));
         };
         let outcome = unbroken(self.reconcile(&mut pass, &loaded)).await;
@@ -109,7 +109,7 @@ impl<C: Component> Shared<C> {
         let is_watched = self.references.claim(&pass.key, &found);
         let referrer = Referrer::new(&pass.key.namespace, Some(&pass.object));
         let loaded = load_for(&found, &self.loaders, &self.writer, referrer, is_deleting).await;
-        // What changes between the reading and the first list of a watch is told by that list alone.
+        // Only the initial list of a watch shows changes between this read and that list.
         if loaded.is_ok() && is_watched {
             self.references.waits(&pass.key, false);
         }
@@ -129,7 +129,7 @@ impl<C: Component> Shared<C> {
         }))
     }
 
-    /// Everything between knowing what is wanted and saying how it stands.
+    /// The steps between loading the references and computing the status.
     async fn reconcile(&self, pass: &mut Pass<C>, loaded: &Loaded) -> Result<Outcome, Error> {
         self.hooks(Moment::PostRead, pass, loaded).await?;
         if self.add_finalizer(pass).await? {
@@ -199,8 +199,8 @@ impl<C: Component> Shared<C> {
         self.settle(pass, decision).await.map(Some)
     }
 
-    /// What a deletion waits for; none when all is gone. What the component refers to is loaded for
-    /// hooks alone: where there are none, a namespace that is deleted whole takes it along, and nobody misses it.
+    /// Returns what the deletion waits for, or `None` if all objects are gone. Loads references only if there are
+    /// delete hooks. Without such hooks, it does no harm that deleting a namespace also deletes the referenced objects.
     async fn delete_objects(&self, pass: &mut Pass<C>) -> Result<Option<Deletion>, Error> {
         let is_last = |moment: &Moment| matches!(moment, Moment::PreDelete | Moment::PostDelete);
         let loaded = match self.hooks.iter().any(|(moment, _)| is_last(moment)) {
@@ -218,7 +218,7 @@ impl<C: Component> Shared<C> {
     ) -> Result<Option<Deletion>, Error> {
         self.hooks(Moment::PreDelete, pass, loaded).await?;
         let items = pass.previous.items();
-        // A kind that stays goes on serving whoever uses it.
+        // An orphaned kind remains available to its users.
         let going = items
             .iter()
             .filter(|item| item.delete_policy.deletes_in_the_end());
@@ -276,7 +276,7 @@ impl<C: Component> Shared<C> {
         for (_, hook) in self.hooks.iter().filter(|(moment, _)| *moment == at) {
             let mut status = pass.status.clone();
             let result = hook(&self.context(pass, loaded), &mut status).await;
-            // What is the framework's stays so.
+            // Hooks can't change the library's part of the status.
             *status.as_mut() = pass.status.as_ref().clone();
             pass.status = status;
             result?;
@@ -309,7 +309,7 @@ impl<C: Component> Shared<C> {
         }
     }
 
-    /// A patch, not a replacement: fields of the spec that this operator does not know have to stay.
+    /// Uses a patch instead of an update, to preserve spec fields that this operator does not know.
     async fn patch_finalizers(
         &self,
         pass: &Pass<C>,
@@ -335,7 +335,7 @@ impl<C: Component> Shared<C> {
         Ok(meta)
     }
 
-    /// Writes the inventory down before what it tells of is done.
+    /// Writes the inventory, before any change to the objects in it.
     async fn persist(
         &self,
         pass: &mut Pass<C>,
@@ -347,13 +347,13 @@ impl<C: Component> Shared<C> {
             ..pass.previous.clone()
         };
         let meta = self.write(&pass.object, status.clone()).await?;
-        // Only now: one that could not be written must not stand in the way of saying so.
+        // Keep the inventory only after the write. A rejected one must not block the status that reports the error.
         pass.status = status;
         *pass.object.meta_mut() = meta;
         Ok(())
     }
 
-    /// Writes a status, and gives the metadata that the object has then.
+    /// Writes a status and returns the object's new metadata.
     async fn write(&self, object: &C, status: C::Status) -> Result<ObjectMeta, ApiError> {
         let mut object = object.clone();
         *object.status_mut() = Some(status);
@@ -361,7 +361,7 @@ impl<C: Component> Shared<C> {
         Ok(written.meta().clone())
     }
 
-    /// Writes what a pass came to, if it is news, and tells of it.
+    /// Writes the status if it has changed, and reports the transition.
     async fn settle(&self, pass: Pass<C>, decision: Decision) -> Result<Next, ApiError> {
         let mut status = pass.status.clone();
         *status.as_mut() = decision.status;
@@ -369,7 +369,7 @@ impl<C: Component> Shared<C> {
             self.write(&pass.object, status.clone()).await?;
             self.tell(&pass.object, &pass.previous, status.as_ref(), pass.digest);
         }
-        // Whenever the next try is: that time is up is told when it is.
+        // Also requeue at the deadline, to report a timeout on time.
         let deadline = status.as_ref().processing_deadline.as_ref();
         let left = deadline.map(|deadline| deadline.0.duration_since(pass.now));
         if let Some(left) = left.and_then(|left| Duration::try_from(left).ok())
@@ -384,7 +384,7 @@ impl<C: Component> Shared<C> {
 impl<C: Component> Pass<C> {
     fn view(&self) -> View<'_> {
         View {
-            // The inventory as it is now: what is decided keeps it.
+            // Use the current inventory, because the decision copies it.
             previous: self.status.as_ref(),
             generation: self.object.meta().generation.unwrap_or(0),
             timing: timing(&self.settings),
@@ -418,7 +418,7 @@ impl<C: Component> Pass<C> {
     }
 }
 
-/// What an author's code comes to, also when it panics or hangs: that is one component's trouble, not that of all.
+/// Turns a panic or a hang in the author's code into an error, so that it affects only one component.
 async fn unbroken<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
     let caught = tokio::time::timeout(LONGEST, AssertUnwindSafe(work).catch_unwind()).await;
     let Ok(caught) = caught else {

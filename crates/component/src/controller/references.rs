@@ -49,7 +49,7 @@ pub enum Wakes {
 /// Metadata of an object that specs refer to.
 pub type Metadata = PartialObjectMeta<DynamicObject>;
 
-/// What is referred to.
+/// A referenced object.
 type Target = (Kind, ObjectKey);
 type Users = Arc<Mutex<HashMap<Target, HashSet<ObjectKey>>>>;
 
@@ -60,15 +60,15 @@ pub struct ReferenceWatches {
     queue: Queue<ObjectKey>,
     wakes: Wakes,
     users: Users,
-    /// The same the other way round: a pass over a component costs what that one refers to.
+    /// The inverse of `users`, so that the cost of a reconcile depends only on that component's references.
     uses: Mutex<HashMap<ObjectKey, HashSet<Target>>>,
-    /// Those that have not found all that they refer to, as far as is known.
+    /// Components that may still be missing a referenced object.
     waiting: Arc<Mutex<HashSet<ObjectKey>>>,
     caches: Mutex<HashMap<Kind, Cache<Metadata>>>,
 }
 
 impl ReferenceWatches {
-    /// Watches one namespace, or all. `queue` gets the keys of those who are woken, by every change.
+    /// Watches one namespace, or all. Every change adds the affected components to `queue`.
     #[must_use]
     pub fn new(client: Client, namespace: Option<String>, queue: Queue<ObjectKey>) -> Self {
         Self {
@@ -83,15 +83,15 @@ impl ReferenceWatches {
         }
     }
 
-    /// Sets which changes wake. Call it before the first watch starts.
+    /// Sets which changes trigger a reconcile. Call it before the first watch starts.
     #[must_use]
     pub fn wakes(mut self, wakes: Wakes) -> Self {
         self.wakes = wakes;
         self
     }
 
-    /// Says what a component refers to from now on, before that is loaded. Whether every change from now on is
-    /// told.
+    /// Registers the references of a component. Call it before you load them. Returns whether the watches will report
+    /// every later change.
     pub fn claim(&self, component: &ObjectKey, found: &[Found]) -> bool {
         self.waits(component, !found.is_empty());
         let used = found.iter().filter_map(|reference| {
@@ -105,7 +105,7 @@ impl ReferenceWatches {
         self.uses(component, used)
     }
 
-    /// As [`Self::claim`], of objects in the component's namespace, by kind and name.
+    /// Like [`Self::claim`], but takes the kinds and names of objects in the component's namespace.
     fn uses<'a>(&self, component: &ObjectKey, used: impl Iterator<Item = (Kind, &'a str)>) -> bool {
         let key = |name: &str| ObjectKey::namespaced(component.namespace.clone(), name);
         let used: HashSet<Target> = used.map(|(kind, name)| (kind, key(name))).collect();
@@ -148,13 +148,13 @@ impl ReferenceWatches {
         }
     }
 
-    /// Ends all watches.
+    /// Stops all watches.
     pub fn stop(&self) {
         let caches = self.caches.lock();
         caches.values().for_each(Cache::stop);
     }
 
-    /// The objects of a kind that exist, as the watch shows them. The first call starts it.
+    /// Returns the cache of a kind. The first call starts its watch.
     pub fn cache(&self, kind: Kind) -> Cache<Metadata> {
         let mut caches = self.caches.lock();
         let cache = caches.entry(kind).or_insert_with(|| {
@@ -204,11 +204,11 @@ impl ReferenceWatches {
         cache.is_synced() && cache.failure().is_none()
     }
 
-    /// Returns the objects that a component names and that don't exist, in the order given. The component is queued when
-    /// that changes.
+    /// Returns the objects that a component names and that don't exist, in the order given. The component is queued
+    /// when that changes.
     ///
-    /// The watch may lag behind or be down. An object that it does not show is therefore read from the server, as metadata
-    /// only, before it counts as missing.
+    /// The watch may lag behind or be down. An object that it does not show is therefore read from the server, as
+    /// metadata only, before it counts as missing.
     ///
     /// # Errors
     /// If the server can't be read.
@@ -258,7 +258,7 @@ async fn among<F: Future<Output = Result<bool, ApiError>>>(
     Ok(missing)
 }
 
-/// Whether a change left the object the same one, by its UID.
+/// Whether the object has the same UID after a change.
 fn is_same(change: &Change<Metadata>) -> bool {
     let identity = |one: &Option<Arc<Metadata>>| one.as_ref().map(|one| one.metadata.uid.clone());
     identity(&change.old) == identity(&change.new)

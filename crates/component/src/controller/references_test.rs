@@ -8,7 +8,7 @@ type Names = &'static [&'static str];
 
 #[tokio::test]
 async fn the_server_is_asked_before_one_counts_as_missing() {
-    // What is named, what the watch shows, what there is; what is asked for, what is missing.
+    // Columns: referenced, in the cache, on the server; requested, missing.
     let rows: [[Names; 5]; 4] = [
         [&["a", "b"], &["a", "b"], &["a", "b"], &[], &[]],
         [&["a", "b"], &["a"], &["a", "b"], &["b"], &[]],
@@ -47,7 +47,7 @@ async fn woken(queue: &Queue<ObjectKey>) -> bool {
     is_woken
 }
 
-/// The changes that need no knowledge of what a Secret holds.
+/// These changes are visible without the data of a Secret.
 #[tokio::test]
 async fn a_secret_wakes_who_names_it_when_it_comes_and_goes() {
     let queue = Queue::new();

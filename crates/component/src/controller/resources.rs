@@ -1,7 +1,7 @@
-//! The custom resources that an operator works on: who is woken by their changes, and how their statuses are written.
+//! Watches an operator's custom resources, queues them when they change, and writes their statuses.
 //!
-//! An object that doesn't fit its type, because a CRD's schema allows more, hides no other: the cache keeps why it can't be
-//! read.
+//! A CRD's schema may allow objects that don't fit the Rust type. Such an object does not affect the others: the cache
+//! stores its parse error.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -37,8 +37,8 @@ where
     Cache::start(name, api, watcher::Config::default(), options)
 }
 
-/// The queue gets the key of an object that is created or deleted, or whose old and new version `is_news` tells apart.
-/// `told` hears of every change first.
+/// Returns cache options that queue an object when it is created or deleted, or when `is_news` returns true for its old
+/// and new version. Every change calls `told` first.
 pub fn options<K: Resource + 'static>(
     queue: Queue<ObjectKey>,
     is_news: fn(&DeserializeGuard<K>, &DeserializeGuard<K>) -> bool,
@@ -64,10 +64,10 @@ pub fn options<K: Resource + 'static>(
     }
 }
 
-/// Writes the status of an object, and puts the answer into the cache: the next pass sees it, however late the watch is.
+/// Writes the status of an object and caches the response, so the next reconcile sees it even if the watch lags.
 ///
 /// # Errors
-/// The server's answer.
+/// The request fails.
 pub async fn write_status<K>(
     writer: &Writer,
     cache: &Cache<DeserializeGuard<K>>,

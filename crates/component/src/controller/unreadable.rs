@@ -1,5 +1,5 @@
-//! Components that are stored as no object of their type: the schema of a CRD may let pass what the type does
-//! not take. Each is told so in its own status, and keeps nobody else waiting.
+//! Components that can't be deserialized, because the CRD's schema allows more than the Rust type. Each one gets the
+//! error in its own status and blocks no other component.
 
 use kube::core::error_boundary::InvalidObject;
 use kube::core::{ApiResource, DeserializeGuard, DynamicObject};
@@ -15,10 +15,10 @@ use crate::state::{Deletion, Next, Outcome, View, close};
 use crate::status::ComponentStatus;
 
 impl<C: Component> Shared<C> {
-    /// Says in the status of a component that it can't be read, and why. Its next change wakes.
+    /// Reports in a component's status why it can't be read. Its next change triggers a reconcile.
     ///
     /// # Errors
-    /// When that can't be written.
+    /// The status can't be written.
     pub(super) async fn unreadable(
         &self,
         key: &ObjectKey,
@@ -30,7 +30,7 @@ impl<C: Component> Shared<C> {
             return Ok(None);
         };
         let stored = raw.data.get("status").cloned().unwrap_or_else(|| json!({}));
-        // One that can't be read either is left as it is, but for what is said now.
+        // If the status is unreadable too, keep it and overwrite only the fields set here.
         let previous: ComponentStatus = serde_json::from_value(stored.clone()).unwrap_or_default();
         let message = format!("it can't be read: {why}; fix its spec");
         let view = View {
@@ -75,7 +75,7 @@ impl<C: Component> Shared<C> {
     }
 }
 
-/// A stored status with what is said over it.
+/// Overwrites a stored status with the fields of a new one.
 fn overlaid(mut stored: Value, said: &ComponentStatus) -> Value {
     let said = serde_json::to_value(said).unwrap_or_default();
     if let (Some(stored), Value::Object(said)) = (stored.as_object_mut(), said) {

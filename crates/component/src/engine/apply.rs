@@ -1,4 +1,4 @@
-//! Applying, stage by stage: a wave, and in it what provides kinds before their instances.
+//! Applies objects wave by wave. Within a wave, objects that provide kinds come before their instances.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -26,19 +26,19 @@ use crate::policy::{DeletePolicy, MissingNamespaces, UpdatePolicy};
 use crate::ready::{Stand, stand};
 use crate::status::{InventoryItem, Phase};
 
-/// When an object whose kind is not established yet is looked at again.
+/// Retry delay for an object whose kind is not established yet.
 const NOT_ESTABLISHED: Duration = Duration::from_secs(1);
 
-/// What a write came to.
+/// The effect of a write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Written {
-    /// It was not there.
+    /// It created the object.
     Created,
-    /// It is another one than before.
+    /// It changed the object.
     Changed,
-    /// It was so already.
+    /// It changed nothing.
     Same,
-    /// It was so already, and was due to be applied again.
+    /// It was a periodic reapply and changed nothing.
     Again,
 }
 
@@ -48,33 +48,33 @@ impl Written {
     }
 }
 
-/// What came of one object.
+/// The result for one object.
 #[derive(Default)]
 struct Done {
     /// None when nothing was sent.
     written: Option<Written>,
-    /// Which object that is; none while it is not there.
+    /// `None` if the object does not exist.
     uid: Option<String>,
-    /// How it stands; none while it is not there.
+    /// `None` if the object does not exist.
     stand: Option<Stand>,
-    /// What is waited for, if it is not ready.
+    /// The wait reason, if it is not ready.
     waits_for: Option<String>,
 }
 
-/// What came of all of them.
+/// The result for all objects.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Applied {
     /// Everything is ready, and nothing had to be written.
     Ready,
-    /// What is waited for.
+    /// The wait reason.
     Waits(String),
 }
 
 impl Engine {
-    /// Does what is missing, up to the first stage that is not ready. Redundant objects go when all is ready.
+    /// Applies objects up to the first stage that is not ready. Prunes obsolete objects once all others are ready.
     ///
     /// # Errors
-    /// Of the first stage in which something went wrong, the first; the rest of the stage is done all the same.
+    /// Returns the first error of the first stage that fails. The rest of that stage is still applied.
     pub async fn apply(
         &self,
         work: &mut Work<'_>,
@@ -107,7 +107,7 @@ impl Engine {
                     Err(error) => errors.push(error.context(&id.to_string())),
                 }
             }
-            // What is wrong keeps back what comes after it, as what is not ready does.
+            // An error blocks later objects, just like an object that is not ready.
             if !errors.is_empty() {
                 break;
             }
@@ -238,7 +238,7 @@ impl Engine {
         Ok(waiting("it was deleted to recreate it"))
     }
 
-    /// An object's namespace does not exist: it is made, if that is wished.
+    /// Creates an object's missing namespace, if the policy allows it.
     async fn missing_namespace(&self, wanted: &Dependent, work: &Work<'_>) -> Result<(), Error> {
         let name = wanted.id().namespace.clone().unwrap_or_default();
         if wanted.treatment.policies.missing_namespaces == MissingNamespaces::DoNotCreate {
@@ -263,7 +263,7 @@ impl Engine {
         }
     }
 
-    /// Deletes an object as it was just read.
+    /// Deletes an object, unless it has changed since it was read.
     pub(super) async fn delete_live(
         &self,
         kind: &KnownKind,
@@ -340,7 +340,7 @@ fn lacks_namespace(step: &Step) -> bool {
     matches!(&sent.answer, Err(Refusal::Answer(ApiError::NotFound(why))) if why.starts_with("namespaces "))
 }
 
-/// The places of objects, in the order in which they are applied.
+/// The indexes of the objects, in apply order.
 fn ranked(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
     let mut ranks: BTreeMap<Rank, Vec<usize>> = BTreeMap::new();
     for (at, one) in wanted.iter().enumerate() {
@@ -361,8 +361,8 @@ fn redacted(id: &ManifestId, refusal: Refusal) -> Error {
     error
 }
 
-/// A replacement for a live object: what others have hung on it stays, and so does what the cluster keeps there
-/// for itself.
+/// Builds the replacement for a live object. Preserves finalizers, owner references, and fields that the cluster
+/// manages.
 fn in_place_of(mut object: DynamicObject, id: &ManifestId, live: &DynamicObject) -> DynamicObject {
     object.metadata.resource_version = live.resource_version();
     let annotations = object.annotations_mut();
@@ -390,7 +390,7 @@ fn in_place_of(mut object: DynamicObject, id: &ManifestId, live: &DynamicObject)
     object
 }
 
-/// What the server has filled in in a spec, and lets nobody change or take out any more.
+/// The immutable spec fields that the server has filled in.
 fn fixed(id: &ManifestId, spec: &Value) -> Option<Value> {
     let some = |from: &Value, keys: &[&str]| -> Value {
         let given = keys.iter().filter_map(|key| Some((*key, from.get(key)?)));
@@ -425,7 +425,7 @@ fn fixed(id: &ManifestId, spec: &Value) -> Option<Value> {
     }
 }
 
-/// Whether controllers of the cluster keep an annotation, and set it anew when it is gone.
+/// Whether the cluster's controllers manage an annotation and restore it after its removal.
 fn is_the_clusters(annotation: &str) -> bool {
     let domain = annotation.split_once('/').map_or("", |parts| parts.0);
     annotation == "deployment.kubernetes.io/revision"
@@ -459,7 +459,7 @@ fn standing(
 }
 
 fn note(item: &mut InventoryItem, done: &Done, now: jiff::Timestamp) {
-    // A write that changes nothing, for a webhook has its way, is not worth one of the status.
+    // A write can change nothing because a webhook reverts it. That needs no status update.
     let is_first = item.phase == Phase::ScheduledForApplication || item.applied_at().is_none();
     let counts = |written: &Written| *written != Written::Same || is_first;
     if let Some(written) = done.written.filter(counts) {
@@ -473,14 +473,14 @@ fn note(item: &mut InventoryItem, done: &Done, now: jiff::Timestamp) {
     }
 }
 
-/// The first error; one that needs somebody to act goes before those that pass.
+/// The first error. Permanent errors come before transient ones.
 fn first_of(errors: Vec<Error>) -> Option<Error> {
     errors
         .into_iter()
         .min_by_key(|error| (error.passes(), error.to_string()))
 }
 
-/// What is waited for, in a few words; none when there is nothing.
+/// Summarizes the wait reasons. `None` if there are none.
 pub(super) fn said(waits: &BTreeSet<String>) -> Option<String> {
     const SHOWN: usize = 5;
     if waits.is_empty() {
@@ -502,7 +502,7 @@ pub(super) fn said(waits: &BTreeSet<String>) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Of objects as they come with a list, which do not say what they are.
+    /// Uses objects without apiVersion and kind, like the items of a list.
     #[test]
     fn what_the_server_has_filled_in_stays_and_nothing_else() {
         let of = |group: &str, kind: &str, wanted: Value, live: Value| {

@@ -1,4 +1,4 @@
-//! Removing what is no longer wanted, or goes with its component.
+//! Removes obsolete objects, and the objects of a deleted component.
 
 use std::collections::BTreeSet;
 
@@ -26,31 +26,31 @@ use crate::owner::{Owner, Whose};
 use crate::policy::DeletePolicy;
 use crate::status::{InventoryItem, Phase};
 
-/// How far a removal got.
+/// The progress of a removal.
 #[derive(Default)]
 pub(crate) struct Left {
     /// Something was written.
     pub wrote: bool,
-    /// What is waited for.
+    /// The wait reasons.
     pub waits_for: BTreeSet<String>,
 }
 
-/// How one object stands.
+/// The removal state of one object.
 enum Gone {
-    /// It is gone, or not ours any more; `wrote`: by our doing.
+    /// It is gone, or no longer ours. `wrote` is true if our write caused that.
     Yes { wrote: bool },
-    /// It is going.
+    /// It is terminating.
     Going { wrote: bool, finalizers: String },
-    /// Somebody else has to let go first.
+    /// Somebody else blocks its deletion.
     Held(String),
 }
 
 impl Engine {
-    /// Removes the items of the inventory that are leaving, wave by wave. `deletes` says which of them are
-    /// deleted: others are released.
+    /// Removes the inventory items that `leaving` selects, wave by wave. Deletes those that `deletes` selects, and
+    /// orphans the others.
     ///
     /// # Errors
-    /// When the cluster can't be asked, or refuses.
+    /// The cluster is unreachable or rejects a request.
     pub async fn remove(
         &self,
         work: &mut Work<'_>,
@@ -59,7 +59,7 @@ impl Engine {
     ) -> Result<Left, Error> {
         let mut left = Left::default();
         if work.inventory.iter().any(&leaving) {
-            // What is served may have changed since kinds were last asked for.
+            // The served kinds may have changed since the last discovery.
             self.discovery.invalidate();
         }
         while left.waits_for.is_empty() {
@@ -112,7 +112,7 @@ impl Engine {
         deletes: bool,
         work: &Work<'_>,
     ) -> Result<Gone, Error> {
-        // A kind that is gone has taken its objects along.
+        // Removing a kind also removes its objects.
         let Some(kind) = &self.kind_in_any_version(id).await? else {
             return Ok(Gone::Yes { wrote: false });
         };
@@ -167,7 +167,7 @@ impl Engine {
         }
     }
 
-    /// How an object is addressed now: the version that it was applied in may be served no more.
+    /// Discovers the current version of an object's kind. The cluster may no longer serve the applied version.
     async fn kind_in_any_version(&self, id: &ManifestId) -> Result<Option<KnownKind>, Error> {
         let all = self.discovery.all().await?;
         let is_it =
@@ -175,7 +175,7 @@ impl Engine {
         if let Some(found) = all.preferred.iter().find(is_it) {
             return Ok(Some(found.clone()));
         }
-        // It is not there, or its server does not tell.
+        // Either the kind does not exist, or its server does not respond.
         match all.silent.iter().find(|version| version.group == id.group) {
             Some(version) => Err(Error::retriable(
                 format!(
@@ -188,7 +188,7 @@ impl Engine {
         }
     }
 
-    /// Takes our marks off.
+    /// Builds a patch that removes our ownership marks.
     fn release(&self, live: &DynamicObject) -> Result<json_patch::Patch, Error> {
         let escaped = |key: String| key.replace('~', "~0").replace('/', "~1");
         let owner = Owner::key(self.reconciler);
@@ -210,7 +210,7 @@ impl Engine {
         serde_json::from_value(json!(steps)).map_err(|error| Error::Failed(error.to_string()))
     }
 
-    /// What would go with an object that is not this component's, if there is such a thing.
+    /// Returns a wait reason if deleting this object would also delete an object that the component does not own.
     async fn held_by(
         &self,
         item: &InventoryItem,
@@ -230,10 +230,10 @@ impl Engine {
         Ok(used.map(|how| format!("{id}: its kinds are {how}")))
     }
 
-    /// How kinds are in use by others than this component, and what to do about it; none when they are not.
+    /// Describes who else uses these kinds, and what to do about it. `None` if nobody does.
     ///
     /// # Errors
-    /// When the cluster can't be asked: then nobody may conclude that they are not.
+    /// A request fails. The caller must not conclude that the kinds are unused.
     pub async fn used(
         &self,
         types: &[ProvidedType],
@@ -269,7 +269,7 @@ impl Engine {
                         "in use by {name} {key}, which does not belong to the component; delete that first"
                     )));
                 }
-                // Known from before its server went.
+                // The kind was discovered before its server went down.
                 Err(ApiError::Transient { .. }) if provided.is_of_service() => {
                     let version = GroupVersion::gv(group, &kind.resource.version);
                     return Ok(Some(untold(&version)));
@@ -280,10 +280,10 @@ impl Engine {
         Ok(None)
     }
 
-    /// Removes everything that goes with the component.
+    /// Removes all objects of a deleted component.
     ///
     /// # Errors
-    /// As [`Self::remove`].
+    /// See [`Self::remove`].
     pub async fn remove_all(&self, work: &mut Work<'_>) -> Result<Option<String>, Error> {
         let left = self
             .remove(work, |_| true, DeletePolicy::deletes_in_the_end)
@@ -292,7 +292,7 @@ impl Engine {
     }
 }
 
-/// Whether a controller has made an object of one of these kinds, with which it goes.
+/// Whether an object's controller owner has one of these kinds. The object is then deleted with its owner.
 fn is_made_of(types: &[ProvidedType], object: &Metadata) -> bool {
     object.owner_references().iter().any(|owner| {
         let group = owner
@@ -304,7 +304,7 @@ fn is_made_of(types: &[ProvidedType], object: &Metadata) -> bool {
     })
 }
 
-/// Kinds of which nobody can tell whether they are in use.
+/// The message for kinds whose use can't be checked.
 fn untold(version: &GroupVersion) -> String {
     format!(
         "served by the API {}, whose server does not answer, so their use can't be checked; fix the server, or \

@@ -25,7 +25,7 @@ pub struct OwnedKind {
 /// Selects the objects of an operator.
 #[derive(Clone, Copy, Debug)]
 pub struct Selector<'a> {
-    /// The only namespace; none: all.
+    /// The namespace to watch. `None` means all.
     pub namespace: Option<&'a str>,
     /// Key and value of a label that all its objects have.
     pub label: (&'static str, &'static str),

@@ -1,7 +1,7 @@
-//! Loading what a spec refers to, anew in each pass, each object once.
+//! Loads the references of a spec. Every reconcile reads each object once.
 //!
-//! What is missing may come: that is an error that passes, and the component waits for it. What was loaded
-//! never appears in a message, nor in what `Debug` shows.
+//! A missing object is a transient error, and the component waits for it. Loaded content never appears in messages or
+//! in `Debug` output.
 
 use std::any::Any;
 use std::collections::hash_map::Entry;
@@ -25,20 +25,20 @@ use crate::reference::{
     Reference, Referrer, SECRET, SECRET_KEY, SecretKeyReference, SecretReference,
 };
 
-/// Shorter values are words that may stand in any message.
+/// Shorter values are not redacted, because they could be ordinary words.
 const SHORTEST_SECRET: usize = 4;
-/// Shorter lines of a value are words, too.
+/// The same limit for single lines of a value.
 const SHORTEST_LINE: usize = 12;
-/// What stands in the place of a value, and where a message is cut off.
+/// Replaces a redacted value. It also ends a truncated message.
 const HIDDEN: &str = "…";
-/// References that a spec may have.
+/// Maximum number of references in a spec.
 pub const MOST: usize = 1000;
 
 type Strings = BTreeMap<String, String>;
 type Bytes = BTreeMap<String, ByteString>;
 type Content = Arc<dyn Any + Send + Sync>;
 
-/// What was loaded in a pass.
+/// The references loaded in one reconcile.
 #[derive(Default)]
 pub struct Loaded {
     config_maps: HashMap<String, Option<Arc<ConfigMap>>>,
@@ -55,7 +55,7 @@ impl fmt::Debug for Loaded {
     }
 }
 
-/// How an author's references are loaded, by kind.
+/// The loaders of custom references, by kind.
 #[derive(Clone, Default)]
 pub struct Loaders {
     kinds: HashMap<&'static str, Arc<dyn Load>>,
@@ -101,7 +101,7 @@ impl<R: Reference> Load for Loader<R> {
 /// Loads the references that were found.
 ///
 /// # Errors
-/// The first that is missing, with where it stands; or what the server answered.
+/// Returns the first missing reference with its path, or the server's error.
 pub async fn load(
     found: &[Found],
     loaders: &Loaders,
@@ -113,10 +113,10 @@ pub async fn load(
     load_for(found, loaders, reader, referrer, is_deleting).await
 }
 
-/// The same, with the component at hand.
+/// Like [`load`], with access to the component.
 ///
 /// # Errors
-/// As [`load`].
+/// See [`load`].
 pub async fn load_for(
     found: &[Found],
     loaders: &Loaders,
@@ -146,7 +146,7 @@ pub async fn load_for(
 }
 
 impl Loaded {
-    /// Loads one reference; gives the digest of what it found.
+    /// Loads one reference and returns the digest of its content.
     async fn one(
         &mut self,
         found: &Found,
@@ -238,13 +238,13 @@ impl Loaded {
             .ok_or_else(|| missing("Secret", namespace, name))
     }
 
-    /// Digests of the references by where they stand; empty for one that was not loaded.
+    /// Digests of the references, by path. The digest is empty if the reference was not loaded.
     #[must_use]
     pub fn digests(&self) -> &BTreeMap<String, String> {
         &self.digests
     }
 
-    /// An error without the values of Secrets that were loaded: a server may quote what it refuses.
+    /// Redacts the loaded Secret values from an error, because a server may quote the values that it rejects.
     #[must_use]
     pub(crate) fn without_secrets(&self, error: Error) -> Error {
         let values = self.secrets.values().flatten();
@@ -255,7 +255,7 @@ impl Loaded {
     /// The data of a ConfigMap.
     ///
     /// # Errors
-    /// When it was not loaded: it is none of this spec's, or is missing while the component is deleted.
+    /// The reference was not loaded: it is not in this spec, or its object is missing during deletion.
     pub fn config_map(&self, reference: &ConfigMapReference) -> Result<&Strings, Error> {
         static NONE: Strings = BTreeMap::new();
         let object = self.config_map_object(&reference.name, "")?;
@@ -265,7 +265,7 @@ impl Loaded {
     /// A value of a ConfigMap.
     ///
     /// # Errors
-    /// As [`Self::config_map`].
+    /// See [`Self::config_map`].
     pub fn config_map_key(&self, reference: &ConfigMapKeyReference) -> Result<&str, Error> {
         let ConfigMapKeyReference { name, key } = reference;
         let value = data_of(self.config_map_object(name, "")?).and_then(|data| data.get(key));
@@ -277,7 +277,7 @@ impl Loaded {
     /// The data of a Secret.
     ///
     /// # Errors
-    /// As [`Self::config_map`].
+    /// See [`Self::config_map`].
     pub fn secret(&self, reference: &SecretReference) -> Result<&Bytes, Error> {
         static NONE: Bytes = BTreeMap::new();
         let object = self.secret_object(&reference.name, "")?;
@@ -287,7 +287,7 @@ impl Loaded {
     /// A value of a Secret.
     ///
     /// # Errors
-    /// As [`Self::config_map`].
+    /// See [`Self::config_map`].
     pub fn secret_key(&self, reference: &SecretKeyReference) -> Result<&[u8], Error> {
         let SecretKeyReference { name, key } = reference;
         let data = self.secret_object(name, "")?.data.as_ref();
@@ -297,10 +297,10 @@ impl Loaded {
             .ok_or_else(|| lacks("Secret", "", name, key))
     }
 
-    /// What an author's reference has loaded.
+    /// The content of a custom reference.
     ///
     /// # Errors
-    /// As [`Self::config_map`].
+    /// See [`Self::config_map`].
     pub fn content<R: Reference>(&self, reference: &Ref<R>) -> Result<&R::Content, Error> {
         let text = serde_json::to_value(&reference.0).map(|value| value.to_string());
         let content = text.ok().and_then(|text| self.others.get(&(R::KIND, text)));
@@ -309,10 +309,10 @@ impl Loaded {
     }
 }
 
-/// A message without values, in whichever way they are quoted there.
+/// Redacts values from a message, however it quotes them.
 fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> String {
     let mut texts: Vec<String> = values.flat_map(quotations).collect();
-    // One may be a part of another one.
+    // One value may contain another.
     texts.sort_unstable_by_key(|text| std::cmp::Reverse(text.len()));
     texts.dedup();
     let mut message = message.to_owned();
@@ -321,7 +321,7 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
             message = message.replace(text, HIDDEN);
         }
     }
-    // What was cut off in the middle of a value.
+    // The message may be truncated in the middle of a value.
     let Some(cut) = message.strip_suffix(HIDDEN) else {
         return message;
     };
@@ -334,7 +334,7 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
     format!("{}{HIDDEN}", &cut[..cut.len() - hidden])
 }
 
-/// How a value may stand in a message: as it is, escaped, in base64, or one line of it.
+/// The forms of a value in a message: verbatim, escaped, in base64, or a single line.
 fn quotations(value: &ByteString) -> Vec<String> {
     let unquoted = |json: serde_json::Result<String>| {
         let json = json.unwrap_or_default();
@@ -371,7 +371,7 @@ fn place(namespace: &str, name: &str) -> String {
     }
 }
 
-/// A reference that is not among those that were found.
+/// The error for a reference that was not found in the spec.
 fn unseen(name: &str) -> Error {
     Error::Failed(format!(
         "the reference to {name} was not found in the spec; the operator's author must put it where the library \
@@ -393,7 +393,7 @@ fn lacks(kind: &str, namespace: &str, name: &str, key: &str) -> Error {
 mod tests {
     use super::*;
 
-    /// What a pass would have loaded.
+    /// References as a reconcile would load them.
     pub(crate) fn loaded() -> Loaded {
         let text = |text: &str| ByteString(text.as_bytes().to_vec());
         let secret = Secret {
@@ -492,7 +492,7 @@ mod tests {
             said(refusal).to_string(),
             "labels: Invalid value: \"…\": not so"
         );
-        // A ConfigMap's values are no secrets.
+        // A ConfigMap's values are not secret.
         assert_eq!(said("value 1").to_string(), "value 1");
         let passes = loaded().without_secrets(Error::retriable("s3cr3t", None));
         assert_eq!(passes, Error::retriable("…", None));

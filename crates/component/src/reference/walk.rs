@@ -1,4 +1,4 @@
-//! Finding the references in a spec: it is serialised into something that keeps nothing but where they stand.
+//! Finds the references in a spec, with a serializer that records only them and their paths.
 
 use std::fmt::Display;
 
@@ -12,15 +12,15 @@ use serde_json::Value;
 use crate::error::Error;
 use crate::reference::{NOT_ON_DELETION, REFERENCE};
 
-/// Deepest nesting that is followed: the API server does not accept a deeper object either.
+/// Maximum nesting depth. The API server does not accept deeper objects either.
 const DEEPEST: usize = 512;
 
-/// A reference where it was found.
+/// A reference and its location.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Found {
     /// Its kind ([`crate::reference::Reference::KIND`], or one of the built-in ones).
     pub kind: &'static str,
-    /// The way to it: names of fields and keys, and positions in lists.
+    /// Its path: field names, map keys and list indexes.
     pub path: Vec<String>,
     /// The reference as JSON.
     pub value: Value,
@@ -29,23 +29,23 @@ pub struct Found {
 }
 
 impl Found {
-    /// The way to it, as it goes into the digest: a JSON list.
+    /// Its path as a JSON list, for the digest.
     #[must_use]
     pub fn path_text(&self) -> String {
         Value::from(self.path.clone()).to_string()
     }
 
-    /// The way to it, for people.
+    /// Its path in readable form.
     #[must_use]
     pub fn place(&self) -> String {
         format!("spec.{}", self.path.join("."))
     }
 }
 
-/// The references in a spec, in the order in which they stand there.
+/// Returns the references in a spec, in order of appearance.
 ///
 /// # Errors
-/// When the spec can't be serialised: then nobody could have sent it either.
+/// The spec can't be serialized. No client could have sent such a spec.
 pub fn references(spec: &impl Serialize) -> Result<Vec<Found>, Error> {
     let mut walk = Walk::default();
     spec.serialize(&mut walk)
@@ -63,7 +63,7 @@ struct Walk {
     key: Option<String>,
 }
 
-/// Why a spec can't be walked through.
+/// Why a spec can't be traversed.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Trouble(String);
@@ -88,7 +88,7 @@ impl Walk {
     }
 }
 
-/// Lists, whose items have positions for steps.
+/// Traverses a list, with the indexes as path segments.
 struct Items<'a> {
     walk: &'a mut Walk,
     position: usize,

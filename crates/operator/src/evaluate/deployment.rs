@@ -1,31 +1,31 @@
-//! What a Deployment says.
+//! Reads the state of a Deployment.
 
 use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
 
 use crate::objects::CONTAINER;
 
-/// What counts of a Deployment. Numbers that are absent are 0.
+/// The relevant fields of a Deployment. Absent counts are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Observed<'a> {
-    /// Its controller has looked at it since it was changed.
+    /// Its controller has observed the current generation.
     pub is_observed: bool,
-    /// How many pods it asks for.
+    /// Desired number of Pods.
     pub asked: i32,
     /// Pods.
     pub replicas: i32,
-    /// Those of the present version.
+    /// Pods of the current version.
     pub updated: i32,
-    /// Those that are ready.
+    /// Ready Pods.
     pub ready: i32,
-    /// Those that have been ready for long enough.
+    /// Pods that have been ready for long enough.
     pub available: i32,
     /// It made no progress within its deadline.
     pub deadline_exceeded: bool,
-    /// It can't make pods, and why not.
+    /// Why it can't create Pods.
     pub replica_failure: Option<&'a str>,
     /// Somebody has paused it.
     pub is_paused: bool,
-    /// All its pods were of the present version and available once.
+    /// All its Pods were updated and available at some point.
     pub is_complete: bool,
 }
 
@@ -64,12 +64,12 @@ impl<'a> Observed<'a> {
         }
     }
 
-    /// Whether nothing is asked of it and nothing serves.
+    /// Whether it is scaled to zero and no Pod serves.
     pub const fn is_at_zero(&self) -> bool {
         self.is_observed && self.asked == 0 && self.ready == 0 && self.available == 0
     }
 
-    /// Whether all pods, and as many as desired, are of the present version, ready and available.
+    /// Whether it has the desired number of Pods, and all are updated, ready and available.
     pub const fn is_rolled_out(&self, desired: i32) -> bool {
         self.is_observed
             && self.is_complete
@@ -85,7 +85,7 @@ fn message(condition: &DeploymentCondition) -> &str {
     condition.message.as_deref().unwrap_or_default()
 }
 
-/// The image of the container that is ours, wherever it stands among those that others have added.
+/// The image of our container, even if others have added containers before it.
 pub fn image(deployment: &Deployment) -> Option<String> {
     let template = &deployment.spec.as_ref()?.template;
     let mut containers = template.spec.as_ref()?.containers.iter();

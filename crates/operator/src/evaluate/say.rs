@@ -1,4 +1,4 @@
-//! The table, column by column, in words.
+//! The conditions and messages for each row of the status table.
 
 use windlass_api::conditions::Status::{self, False, True, Unknown};
 
@@ -88,7 +88,7 @@ const fn degraded(row: Row) -> (Status, Reason) {
     }
 }
 
-/// What kstatus reads: who has to act is Stalled, who has to wait is Reconciling.
+/// The condition for kstatus: Stalled if the user must act, Reconciling if the user must wait.
 const fn kstatus(row: Row, pass: &Pass) -> Option<(Type, Reason)> {
     match row {
         Row::ApplyFailed if matches!(pass, Pass::ApplyFailed(Failure::Standing, _)) => {

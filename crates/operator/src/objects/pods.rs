@@ -1,4 +1,4 @@
-//! The Deployment and its pods: what keeps them safe and steady is not for the spec to say.
+//! The Deployment and its Pods. The spec can't change their security and availability settings.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, Of, Variables};
 
 /// User and group that the pods run as.
 const USER: i64 = 10_001;
-/// What a pod is given beyond the time that its requests may take.
+/// Seconds of grace period in addition to the drain time.
 const GRACE: i32 = 6;
 
 pub fn deployment(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str, deadline: Deadline) -> Value {
@@ -30,7 +30,7 @@ pub fn deployment(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str, deadline: Dea
     })
 }
 
-/// The user's labels and annotations, and over them those that are ours.
+/// The user's labels and annotations. The operator's own take precedence.
 fn metadata(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str) -> Value {
     let given = spec.pod_metadata.clone().unwrap_or_default();
     let mut labels = texts(given.labels);
@@ -77,7 +77,7 @@ fn pod(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
     let Some(scheduling) = &spec.scheduling else {
         return pod;
     };
-    // What is empty the API server drops, and it would look like drift.
+    // The API server drops empty values, which would look like drift.
     if let Some(selector) = scheduling
         .node_selector
         .as_ref()
@@ -122,7 +122,7 @@ fn container(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
         "image": spec.image.reference(),
         "imagePullPolicy": policy.as_str(),
         "ports": [{ "name": "http", "containerPort": RuntimeSpec::PORT, "protocol": "TCP" }],
-        // What a container says goes before what its pod says, so that the pod's word alone can be undone here.
+        // Repeat the Pod's settings, because somebody could otherwise override them on the container.
         "securityContext": {
             "runAsNonRoot": true,
             "runAsUser": USER,
@@ -144,7 +144,7 @@ fn container(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
     container
 }
 
-/// The API server keeps no amounts for pods that are finer than thousandths: they would look like drift.
+/// Rounds quantities to thousandths, as the API server does for Pods. Finer values would look like drift.
 fn amounts(resources: &Resources) -> Value {
     let mut all = json!(resources);
     let lists = all.as_object_mut().into_iter().flatten();
@@ -157,12 +157,12 @@ fn amounts(resources: &Resources) -> Value {
     all
 }
 
-/// An amount rounded up to thousandths; none where there is nothing to round.
+/// Rounds a quantity up to thousandths. `None` if it needs no rounding.
 fn rounded(amount: &str) -> Option<String> {
     const THOUSANDTH: i128 = 1_000_000;
     let fraction = amount.split_once('.').map_or("", |(_, rest)| rest);
     let decimals = fraction.bytes().take_while(u8::is_ascii_digit).count();
-    // Read without its point: with it, what is finer than billionths could not be told.
+    // Parse it without the decimal point, to keep digits finer than billionths.
     let nanos = quantity::nanos(&amount.replacen('.', "", 1))?;
     let unit = 10_i128.checked_pow(u32::try_from(decimals).ok()?)?;
     let unit = unit.checked_mul(THOUSANDTH)?;
@@ -178,8 +178,9 @@ fn probe(path: &str, period: i32, timeout: i32, failures: i32) -> Value {
     })
 }
 
-/// The values out of Secrets, by reference: the operator has none of them. Then those of the ConfigMap, key by key:
-/// of a whole one, what others add to it would become a variable too. The spec may name those of Trussium itself.
+/// The container's variables. Secret values come first, by reference, so the operator never holds them. The ConfigMap
+/// follows key by key, because `envFrom` would also expose keys that others add. The spec may set Trussium's variables
+/// itself.
 fn variables(of: &Of<'_>, spec: &RuntimeSpec) -> Vec<Value> {
     let variable = |env: &str, name: &str, key: &str| json!({ "name": env, "valueFrom": { "secretKeyRef": { "name": name, "key": key } } });
     let further = spec.provider.secret_refs.as_deref().unwrap_or_default();
