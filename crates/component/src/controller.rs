@@ -21,10 +21,10 @@ use windlass_cluster::events::{Severity, instance, reference_to};
 use windlass_cluster::{ApiError, Cache, Events, Gate, NewEvent, Queue, Writer, clock, worker};
 use windlass_status::Digest;
 
+use crate::backoff::Backoff;
 use crate::component::{Component, Generator, Hook, Moment};
 use crate::digest;
 use crate::engine::Engine;
-use crate::ladder::Ladder;
 use crate::reference::Reference;
 use crate::reference::load::Loaders;
 use crate::state::Next;
@@ -33,7 +33,7 @@ use crate::status::{ComponentStatus, Reason, State};
 /// Maximum number of concurrent reconciles.
 const WORKERS: usize = 8;
 /// How long running reconciles may continue during shutdown.
-const LAST: Duration = Duration::from_secs(5);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 /// Why a controller could not run.
 #[derive(Debug, thiserror::Error)]
@@ -119,7 +119,7 @@ impl<C: Component> Controller<C> {
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<(), ControllerError> {
         let running = Running::start(self).await?;
         shutdown.await;
-        running.end().await;
+        running.stop().await;
         Ok(())
     }
 }
@@ -143,13 +143,14 @@ struct Shared<C: Component> {
     queue: Queue<ObjectKey>,
     engine: Engine,
     references: ReferenceWatches,
-    ladders: DashMap<ObjectKey, Ladder>,
+    backoffs: DashMap<ObjectKey, Backoff>,
     events: Events,
 }
 
 impl<C: Component> Running<C> {
-    async fn start(of: Controller<C>) -> Result<Self, ControllerError> {
-        let writer = Writer::new(of.client.clone(), of.reconciler).with_gate(of.gate);
+    async fn start(controller: Controller<C>) -> Result<Self, ControllerError> {
+        let writer = Writer::new(controller.client.clone(), controller.reconciler)
+            .with_gate(controller.gate);
         let system = writer.get::<Namespace>(None, "kube-system").await;
         let cluster = system
             .map_err(ControllerError::Cluster)?
@@ -158,11 +159,15 @@ impl<C: Component> Running<C> {
         let queue = Queue::new();
         let (events, sender) = Events::start(
             writer.clone(),
-            of.reconciler,
-            &instance(of.reconciler),
-            &of.registry,
+            controller.reconciler,
+            &instance(controller.reconciler),
+            &controller.registry,
         )?;
-        let components = components(&of.client, of.namespace.as_deref(), queue.clone());
+        let components = components(
+            &controller.client,
+            controller.namespace.as_deref(),
+            queue.clone(),
+        );
         let wake = {
             let queue = queue.clone();
             Arc::new(move |name: &str, wait: Duration| {
@@ -171,20 +176,26 @@ impl<C: Component> Running<C> {
                 }
             })
         };
-        let engine = Engine::new(of.reconciler, of.client.clone(), writer.clone(), wake);
-        let references = ReferenceWatches::new(of.client, of.namespace, queue.clone());
+        let engine = Engine::new(
+            controller.reconciler,
+            controller.client.clone(),
+            writer.clone(),
+            wake,
+        );
+        let references =
+            ReferenceWatches::new(controller.client, controller.namespace, queue.clone());
         let shared = Arc::new(Shared {
-            reconciler: of.reconciler,
+            reconciler: controller.reconciler,
             cluster,
             writer,
-            generator: of.generator,
-            hooks: of.hooks,
-            loaders: of.loaders,
+            generator: controller.generator,
+            hooks: controller.hooks,
+            loaders: controller.loaders,
             components,
             queue,
             engine,
             references,
-            ladders: DashMap::new(),
+            backoffs: DashMap::new(),
             events,
         });
         shared.components.wait_synced().await;
@@ -196,10 +207,10 @@ impl<C: Component> Running<C> {
         })
     }
 
-    async fn end(self) {
+    async fn stop(self) {
         self.shared.queue.shutdown();
         let workers = futures::future::join_all(self.workers);
-        drop(tokio::time::timeout(LAST, workers).await);
+        drop(tokio::time::timeout(SHUTDOWN_GRACE, workers).await);
         self.shared.components.stop();
         self.shared.engine.stop();
         self.shared.references.stop();
@@ -214,48 +225,48 @@ fn components<C: Component>(
     namespace: Option<&str>,
     queue: Queue<ObjectKey>,
 ) -> Cache<DeserializeGuard<C>> {
-    let options = resources::options(queue, is_news::<DeserializeGuard<C>>, |_| {});
+    let options = resources::options(queue, needs_reconcile::<DeserializeGuard<C>>, |_| {});
     resources::watch("components", client, namespace, options)
 }
 
-fn is_news<C: Resource>(old: &C, new: &C) -> bool {
-    let (was, is) = (old.meta(), new.meta());
-    was.uid != is.uid
-        || was.generation != is.generation
-        || was.annotations != is.annotations
-        || was.deletion_timestamp != is.deletion_timestamp
-        || was.finalizers != is.finalizers
+fn needs_reconcile<C: Resource>(old: &C, new: &C) -> bool {
+    let (before, after) = (old.meta(), new.meta());
+    before.uid != after.uid
+        || before.generation != after.generation
+        || before.annotations != after.annotations
+        || before.deletion_timestamp != after.deletion_timestamp
+        || before.finalizers != after.finalizers
 }
 
 impl<C: Component> Shared<C> {
     async fn work(self: Arc<Self>) {
         let span_of = |key: &ObjectKey| tracing::error_span!("work", component = %key);
-        let look = |key: ObjectKey| {
+        let reconcile = |key: ObjectKey| {
             let shared = Arc::clone(&self);
             async move {
                 let next = shared.pass(&key).await?;
-                Ok(next.map_or(worker::Next::Event, |next| shared.again(&key, next)))
+                Ok(next.map_or(worker::Next::Event, |next| shared.requeue(&key, next)))
             }
         };
-        worker::work(self.queue.clone(), span_of, |_, _| {}, look).await;
+        worker::work(self.queue.clone(), span_of, |_, _| {}, reconcile).await;
     }
 
     /// Converts the result of a reconcile to a requeue.
-    fn again(&self, key: &ObjectKey, next: Next) -> worker::Next {
+    fn requeue(&self, key: &ObjectKey, next: Next) -> worker::Next {
         let delay = match next {
             Next::Backoff(hint) => return worker::Next::Backoff(hint),
             Next::Now => {
-                self.ladders.remove(key);
+                self.backoffs.remove(key);
                 self.queue.add(key.clone());
                 return worker::Next::Event;
             }
             Next::After(delay) => {
-                self.ladders.remove(key);
+                self.backoffs.remove(key);
                 delay
             }
             Next::Ladder { activity, restart } => {
-                let mut ladder = self.ladders.entry(key.clone()).or_default();
-                ladder.next(activity, restart)
+                let mut backoff = self.backoffs.entry(key.clone()).or_default();
+                backoff.next(activity, restart)
             }
         };
         // Add 1 to 5% of jitter, so that components do not all reconcile at once.
@@ -264,18 +275,18 @@ impl<C: Component> Shared<C> {
     }
 
     /// Logs and sends an event if the state or the reason has changed.
-    fn tell<K: Resource<DynamicType = ()>>(
+    fn report_transition<K: Resource<DynamicType = ()>>(
         &self,
         component: &K,
-        was: &ComponentStatus,
-        is: &ComponentStatus,
+        before: &ComponentStatus,
+        after: &ComponentStatus,
         digest: Option<Digest>,
     ) {
         let reason = |status: &ComponentStatus| status.ready().map(|ready| ready.reason.clone());
-        let (Some(state), Some(ready)) = (is.state, is.ready()) else {
+        let (Some(state), Some(ready)) = (after.state, after.ready()) else {
             return;
         };
-        if was.state == is.state && reason(was) == reason(is) {
+        if before.state == after.state && reason(before) == reason(after) {
             return;
         }
         let severity = match state {
@@ -287,7 +298,7 @@ impl<C: Component> Shared<C> {
         let annotations = digest.map(|digest| (key, digest.to_string()));
         tracing::info!(
             component = %ObjectKey::of(component), state = state.as_str(), reason = ready.reason,
-            message = ready.message, "news"
+            message = ready.message, "the state or reason changed"
         );
         self.events.send(NewEvent {
             regarding: reference_to(component),

@@ -278,7 +278,7 @@ impl Parsed {
             one.is_instance = provided.iter().any(|kind| kind.has(&one.manifest.id));
         }
         check(&all)?;
-        refuse_own_ground(&all, reading)?;
+        reject_own_prerequisites(&all, reading)?;
         Ok(all)
     }
 }
@@ -321,12 +321,12 @@ fn read(manifest: Manifest, namespaced: bool, reading: &Reading<'_>) -> Result<D
 }
 
 /// A component can't own its namespace or its CRD: they would have to be deleted before the component.
-fn refuse_own_ground(all: &[Dependent], reading: &Reading<'_>) -> Result<(), Error> {
-    let is_ground = |one: &&Dependent| {
+fn reject_own_prerequisites(all: &[Dependent], reading: &Reading<'_>) -> Result<(), Error> {
+    let is_prerequisite = |one: &&Dependent| {
         is_namespace(one.id()) && one.id().name == reading.home
             || one.provides.iter().any(|kind| kind == reading.own)
     };
-    match all.iter().find(is_ground) {
+    match all.iter().find(is_prerequisite) {
         Some(one) => Err(Error::Failed(format!(
             "{} can't be one of the component's objects, because the component itself needs it; remove it",
             one.id()

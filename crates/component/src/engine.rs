@@ -1,4 +1,4 @@
-//! Applies and removes the objects of a component. It carries out the decisions of [`crate::look`] and
+//! Applies and removes the objects of a component. It carries out the decisions of [`crate::decision`] and
 //! [`crate::inventory`] with the apply engine of `crates/member`.
 
 mod apply;
@@ -37,7 +37,7 @@ pub(crate) struct Engine {
     discovery: Discovery,
     watches: Watches,
     /// UID and generation of each object after our last write.
-    left: Mutex<HashMap<ManifestId, (String, i64)>>,
+    last_written: Mutex<HashMap<ManifestId, (String, i64)>>,
 }
 
 /// A component that is being reconciled.
@@ -62,7 +62,7 @@ impl Engine {
                 let component = Owner::component_of(reconciler, &object.metadata);
                 component.iter().map(ObjectKey::to_string).collect()
             }),
-            stands_otherwise: ready::stands_otherwise,
+            stands_otherwise: ready::readiness_changed,
         };
         Self {
             reconciler,
@@ -70,7 +70,7 @@ impl Engine {
             writer,
             discovery: Discovery::new(client.clone()),
             watches: Watches::new(client, scope, wake, memory),
-            left: Mutex::default(),
+            last_written: Mutex::default(),
         }
     }
 
@@ -121,19 +121,20 @@ impl Engine {
         Ok(live.await?)
     }
 
-    fn note_left(&self, id: &ManifestId, live: &DynamicObject) {
+    fn record_write(&self, id: &ManifestId, live: &DynamicObject) {
         let state = live.metadata.uid.clone().zip(live.metadata.generation);
-        let mut left = self.left.lock();
+        let mut last_written = self.last_written.lock();
         match state.filter(|(_, generation)| *generation > 0) {
-            Some(state) => left.insert(id.any_version(), state),
-            None => left.remove(&id.any_version()),
+            Some(state) => last_written.insert(id.any_version(), state),
+            None => last_written.remove(&id.any_version()),
         };
     }
 
     /// Whether an object's spec is unchanged since our last write, regardless of how the server normalizes values.
     fn is_as_left(&self, id: &ManifestId, live: &DynamicObject) -> bool {
-        let left = self.left.lock();
-        left.get(&id.any_version())
+        let last_written = self.last_written.lock();
+        last_written
+            .get(&id.any_version())
             .is_some_and(|(uid, generation)| {
                 live.metadata.uid.as_ref() == Some(uid)
                     && live.metadata.generation == Some(*generation)
@@ -142,7 +143,7 @@ impl Engine {
 
     fn forget_object(&self, id: &ManifestId) {
         self.objects.memory.erase(id);
-        let mut left = self.left.lock();
-        left.remove(&id.any_version());
+        let mut last_written = self.last_written.lock();
+        last_written.remove(&id.any_version());
     }
 }

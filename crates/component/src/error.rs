@@ -47,8 +47,15 @@ impl Error {
 
     /// Whether the error can resolve without a fix to the component.
     #[must_use]
-    pub fn passes(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         !matches!(self, Self::Failed(_))
+    }
+
+    /// The former name of [`Self::is_transient`].
+    #[deprecated(note = "use `is_transient`")]
+    #[must_use]
+    pub fn passes(&self) -> bool {
+        self.is_transient()
     }
 
     /// Prefixes the message with the operation that failed.

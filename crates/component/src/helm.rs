@@ -19,7 +19,7 @@ use crate::error::Error;
 
 /// Maximum number of cached renders, one per component. An unchanged component runs Helm again only if there are more
 /// components than this.
-const KEPT: usize = 1024;
+const MAX_CACHED: usize = 1024;
 
 /// Renders a chart with values derived from the component. Objects without a namespace get the component's default
 /// namespace. Chart hooks are skipped, as with Addons.
@@ -30,7 +30,7 @@ pub struct HelmGenerator<V> {
     values: V,
     helm: Mutex<String>,
     discovery: OnceLock<Discovery>,
-    kept: Mutex<HashMap<ObjectKey, (Digest, Vec<Value>)>>,
+    cache: Mutex<HashMap<ObjectKey, (Digest, Vec<Value>)>>,
 }
 
 impl<V> HelmGenerator<V> {
@@ -52,7 +52,7 @@ impl<V> HelmGenerator<V> {
             archive,
             values,
             discovery: OnceLock::new(),
-            kept: Mutex::default(),
+            cache: Mutex::default(),
         })
     }
 }
@@ -71,7 +71,7 @@ where
                 context.component.namespace().unwrap_or_default(),
                 context.component.name_any(),
             );
-            if let Some((digest, objects)) = self.kept.lock().get(&key)
+            if let Some((digest, objects)) = self.cache.lock().get(&key)
                 && Some(*digest) == context.digest
             {
                 return Ok(objects.clone());
@@ -91,7 +91,7 @@ where
                 .renderer
                 .render(&request, &self.archive, scope_of)
                 .await;
-            let rendered = rendered.map_err(|error| told(&error))?;
+            let rendered = rendered.map_err(|error| classify(&error))?;
             self.helm.lock().clone_from(&rendered.helm_version);
             let mut objects = rendered.content.objects;
             // The component's own namespace can't be one of its objects.
@@ -99,12 +99,12 @@ where
             let namespace = rendered.content.namespace;
             objects.extend(namespace.filter(|_| home.as_deref() != Some(context.namespace)));
             if let Some(digest) = context.digest {
-                let mut kept = self.kept.lock();
-                let other = kept.keys().find(|other| **other != key).cloned();
-                if let Some(other) = other.filter(|_| kept.len() >= KEPT) {
-                    kept.remove(&other);
+                let mut cache = self.cache.lock();
+                let other = cache.keys().find(|other| **other != key).cloned();
+                if let Some(other) = other.filter(|_| cache.len() >= MAX_CACHED) {
+                    cache.remove(&other);
                 }
-                kept.insert(key, (digest, objects.clone()));
+                cache.insert(key, (digest, objects.clone()));
             }
             Ok(objects)
         }
@@ -116,7 +116,7 @@ where
     }
 }
 
-fn told(error: &RenderError) -> Error {
+fn classify(error: &RenderError) -> Error {
     let message = format!("{}: {}", error.fault.reason(), error.message);
     if error.fault.is_terminal() {
         Error::Failed(message)

@@ -123,7 +123,7 @@ impl InventoryItem {
     }
 
     /// Records its readiness. The phase stays Ready until the desired state changes; `status` shows the current state.
-    pub(crate) fn stands(&mut self, status: &str, is_ready: bool) {
+    pub(crate) fn set_readiness(&mut self, status: &str, is_ready: bool) {
         self.status = Some(status.to_owned());
         if is_ready {
             self.phase = Phase::Ready;

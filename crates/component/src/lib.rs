@@ -16,10 +16,10 @@
 //! | [`component`] | what you provide: settings, generator, hooks |
 //! | [`reference`] | finds and loads what a spec refers to |
 //! | [`digest`] | detects changes |
-//! | [`state`], [`ladder`] | the state of a component, its timeout, and when to reconcile it again |
+//! | [`state`], [`backoff`] | the state of a component, its timeout, and when to reconcile it again |
 //! | [`status`] | the fields of its status |
 //! | [`policy`], [`dependent`], [`inventory`] | its objects, their policies and their order |
-//! | [`look`], [`owner`], [`ready`] | what each object needs, who owns it, and whether it is ready |
+//! | [`decision`], [`owner`], [`ready`] | what each object needs, who owns it, and whether it is ready |
 //! | `helm` (a feature) | a generator that renders Helm charts |
 //! | `object` | brings one object to its desired state, with the apply engine of `crates/member` |
 //! | `engine`, [`controller`] | waves, inventory and deletion; the loop around them |
@@ -27,8 +27,10 @@
 //!
 //! The modules from [`digest`] to [`ready`] are pure.
 
+pub mod backoff;
 pub mod component;
 pub mod controller;
+pub mod decision;
 pub mod dependent;
 pub mod digest;
 mod engine;
@@ -36,8 +38,6 @@ pub mod error;
 #[cfg(feature = "helm")]
 pub mod helm;
 pub mod inventory;
-pub mod ladder;
-pub mod look;
 mod object;
 pub mod owned;
 pub mod owner;
@@ -52,3 +52,8 @@ pub use component::{Component, Context, Generator, Hook, Moment, Settings};
 pub use controller::{Controller, ControllerError};
 pub use error::Error;
 pub use status::ComponentStatus;
+
+/// The former name of [`backoff`], kept for compatibility.
+pub use self::backoff as ladder;
+/// The former name of [`decision`], kept for compatibility.
+pub use self::decision as look;

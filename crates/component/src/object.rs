@@ -15,7 +15,7 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::memory::Memory;
 use windlass_member::object::state_of;
 
-use crate::look::Need;
+use crate::decision::Need;
 
 /// An object with its ownership marks and policies.
 pub(crate) trait Desired: Sync {

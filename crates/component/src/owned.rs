@@ -22,7 +22,7 @@ use windlass_member::object::state_of;
 use windlass_member::ownership;
 
 pub use self::watches::{OwnedKind, OwnedWatches, Selector};
-use crate::look::Need;
+use crate::decision::Need;
 use crate::object::{Desired, Live, ObjectWriter, Request, Step, Target};
 
 /// The name under which mutations by the cluster are remembered.

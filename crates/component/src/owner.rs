@@ -15,7 +15,7 @@ pub struct Owner {
 
 /// Who owns an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Whose {
+pub enum OwnedBy {
     /// This component owns it.
     Ours,
     /// The named component or controller owns it.
@@ -23,6 +23,9 @@ pub enum Whose {
     /// It has no owner.
     Nobodys,
 }
+
+/// The former name of [`OwnedBy`], kept for compatibility.
+pub use self::OwnedBy as Whose;
 
 impl Owner {
     /// Creates the owner identity of a component. `cluster` is the UID of the component's cluster. Two clusters can
@@ -69,25 +72,32 @@ impl Owner {
 
     /// Returns who owns an object. An object without the label belongs to its controller owner, if it has one.
     #[must_use]
-    pub fn whose(&self, meta: &ObjectMeta) -> Whose {
+    pub fn owned_by(&self, meta: &ObjectMeta) -> OwnedBy {
         let key = Self::key(self.reconciler);
         let label = meta.labels.as_ref().and_then(|labels| labels.get(&key));
         match label {
-            Some(hash) if *hash == self.hash => Whose::Ours,
+            Some(hash) if *hash == self.hash => OwnedBy::Ours,
             Some(hash) => {
                 let annotation = meta.annotations.as_ref().and_then(|all| all.get(&key));
-                Whose::Others(annotation.unwrap_or(hash).clone())
+                OwnedBy::Others(annotation.unwrap_or(hash).clone())
             }
             None => {
                 let owners = meta.owner_references.iter().flatten();
                 let controller = owners
                     .into_iter()
                     .find(|owner| owner.controller == Some(true));
-                controller.map_or(Whose::Nobodys, |owner| {
-                    Whose::Others(format!("{} {}", owner.kind, owner.name))
+                controller.map_or(OwnedBy::Nobodys, |owner| {
+                    OwnedBy::Others(format!("{} {}", owner.kind, owner.name))
                 })
             }
         }
+    }
+
+    /// The former name of [`Self::owned_by`].
+    #[deprecated(note = "use `owned_by`")]
+    #[must_use]
+    pub fn whose(&self, meta: &ObjectMeta) -> OwnedBy {
+        self.owned_by(meta)
     }
 }
 
@@ -108,15 +118,18 @@ mod tests {
                         "annotations": {"demo.example.com/owner-id": owner.id()}}),
             )
         };
-        assert_eq!(us.whose(&marked(&us)), Whose::Ours);
+        assert_eq!(us.owned_by(&marked(&us)), OwnedBy::Ours);
         let other = Owner::new("demo.example.com", "c2", &ObjectKey::namespaced("n", "a"));
-        assert_eq!(us.whose(&marked(&other)), Whose::Others("c2/n/a".into()));
-        assert_eq!(us.whose(&meta(json!({}))), Whose::Nobodys);
+        assert_eq!(
+            us.owned_by(&marked(&other)),
+            OwnedBy::Others("c2/n/a".into())
+        );
+        assert_eq!(us.owned_by(&meta(json!({}))), OwnedBy::Nobodys);
         let controlled = json!({"ownerReferences": [
             {"apiVersion": "v1", "kind": "ReplicaSet", "name": "r", "uid": "u", "controller": true}]});
         assert_eq!(
-            us.whose(&meta(controlled)),
-            Whose::Others("ReplicaSet r".into())
+            us.owned_by(&meta(controlled)),
+            OwnedBy::Others("ReplicaSet r".into())
         );
         assert_eq!(
             Owner::component_of("demo.example.com", &marked(&us)),

@@ -176,7 +176,7 @@ impl Treatment {
         }
         for unknown in ["purge-order", "status-hint"] {
             if annotations.get(unknown).is_some() {
-                return Err(annotations.wrong(unknown, "is not supported; remove it"));
+                return Err(annotations.invalid(unknown, "is not supported; remove it"));
             }
         }
         Ok(Self {
@@ -206,7 +206,7 @@ impl Annotations<'_> {
         let plain = |word: &str| word.replace('-', "").to_ascii_lowercase();
         match known.iter().position(|word| plain(word) == plain(given)) {
             Some(at) => Ok(Some(at)),
-            None => Err(self.wrong(name, &format!("must be one of {}", known.join(", ")))),
+            None => Err(self.invalid(name, &format!("must be one of {}", known.join(", ")))),
         }
     }
 
@@ -215,7 +215,7 @@ impl Annotations<'_> {
             return Ok(0);
         };
         let order = given.parse().ok().filter(|order| ORDERS.contains(order));
-        order.ok_or_else(|| self.wrong(name, "must be a number from -32768 to 32767"))
+        order.ok_or_else(|| self.invalid(name, "must be a number from -32768 to 32767"))
     }
 
     fn duration(&self, name: &str) -> Result<Option<Duration>, Error> {
@@ -225,11 +225,11 @@ impl Annotations<'_> {
         let parsed = duration::parse(given).and_then(|time| Duration::try_from(time).ok());
         match parsed.filter(|time| !time.is_zero()) {
             Some(time) => Ok(Some(time)),
-            None => Err(self.wrong(name, "must be a duration such as 90s or 1h")),
+            None => Err(self.invalid(name, "must be a duration such as 90s or 1h")),
         }
     }
 
-    fn wrong(&self, name: &str, what: &str) -> Error {
+    fn invalid(&self, name: &str, what: &str) -> Error {
         let text = |pointer| self.object.pointer(pointer).and_then(Value::as_str);
         Error::Failed(format!(
             "{} {}: the annotation {}/{name} {what}",

@@ -9,7 +9,7 @@ use windlass_status::kstatus::{self, Status};
 
 /// The readiness of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stand {
+pub struct Readiness {
     /// Its status according to kstatus.
     pub status: Status,
     /// Whether it is ready.
@@ -17,6 +17,9 @@ pub struct Stand {
     /// Why it is not ready.
     pub message: String,
 }
+
+/// The former name of [`Readiness`], kept for compatibility.
+pub use self::Readiness as Stand;
 
 /// Computes the readiness of an object.
 ///
@@ -27,7 +30,7 @@ pub struct Stand {
 /// | Job | it is Complete or Failed; kstatus alone accepts a running Job |
 /// | others | |
 #[must_use]
-pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
+pub fn readiness(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Readiness {
     let mut object = as_json(live);
     // List items have no apiVersion or kind.
     object["apiVersion"] = id.api_version().into();
@@ -51,7 +54,7 @@ pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
         ),
         // A failed Job has finished, too.
         ("batch", "Job") if verdict.status == Status::Failed => {
-            return Stand {
+            return Readiness {
                 status: verdict.status,
                 is_ready: true,
                 message: verdict.message,
@@ -61,7 +64,7 @@ pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
         _ => (true, ""),
     };
     let is_current = verdict.status == Status::Current;
-    Stand {
+    Readiness {
         status: verdict.status,
         is_ready: is_current && also,
         message: if is_current {
@@ -72,12 +75,26 @@ pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Stand {
     }
 }
 
+/// The former name of [`readiness`].
+#[deprecated(note = "use `readiness`")]
+#[must_use]
+pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Readiness {
+    readiness(id, live, now)
+}
+
 /// Whether the readiness differs between two versions of an object.
 #[must_use]
-pub fn stands_otherwise(id: &ManifestId, was: &DynamicObject, is: &DynamicObject) -> bool {
+pub fn readiness_changed(id: &ManifestId, old: &DynamicObject, new: &DynamicObject) -> bool {
     // Only the rule for Pods depends on the time, and polling checks an unschedulable Pod again anyway.
     let now = Timestamp::UNIX_EPOCH;
-    stand(id, was, now) != stand(id, is, now)
+    readiness(id, old, now) != readiness(id, new, now)
+}
+
+/// The former name of [`readiness_changed`].
+#[deprecated(note = "use `readiness_changed`")]
+#[must_use]
+pub fn stands_otherwise(id: &ManifestId, old: &DynamicObject, new: &DynamicObject) -> bool {
+    readiness_changed(id, old, new)
 }
 
 #[cfg(test)]
@@ -96,8 +113,8 @@ mod tests {
             kind: kind.into(),
             ..ManifestId::default()
         };
-        let stand = stand(&id, &live, Timestamp::UNIX_EPOCH);
-        (stand.status, stand.is_ready)
+        let readiness = readiness(&id, &live, Timestamp::UNIX_EPOCH);
+        (readiness.status, readiness.is_ready)
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! A reconcile calls [`open`] before it applies anything, and [`close`] with the outcome. The first matching row
 //! applies. *Late* means that the clock ([`windlass_status::clock`]) had reached the timeout when the reconcile began.
-//! *Poll* means a delay from [`crate::ladder`].
+//! *Poll* means a delay from [`crate::backoff`].
 //!
 //! | # | event | `processingDigest` | `processingSince` | state, reason | requeue |
 //! |---|---|---|---|---|---|
@@ -117,7 +117,7 @@ pub enum Next {
     Now,
     /// After this delay, plus 1 to 5% of jitter.
     After(Duration),
-    /// After the next polling delay ([`crate::ladder`]) for this activity.
+    /// After the next polling delay ([`crate::backoff`]) for this activity.
     Ladder {
         /// A different activity resets the backoff.
         activity: Reason,
@@ -142,19 +142,19 @@ pub struct Decision {
 #[must_use]
 pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision> {
     if view.previous.observed_generation.unwrap_or(0) <= 0 {
-        let said = Said::new(
+        let summary = Summary::new(
             State::Pending,
             Reason::FirstSeen,
             "Found for the first time",
         );
-        return Some(view.decide(&said, Clock::of(view.previous), Next::Now));
+        return Some(view.decide(&summary, Clock::of(view.previous), Next::Now));
     }
     match loaded {
         Err(error) => Some(view.failed(error)),
-        Ok(digest) if is_about(view.previous, *digest) => None,
+        Ok(digest) if has_digest(view.previous, *digest) => None,
         Ok(digest) => {
             let message = "The desired state has changed; processing starts again";
-            let said = Said::new(State::Pending, Reason::Restarting, message);
+            let summary = Summary::new(State::Pending, Reason::Restarting, message);
             let clock = Clock {
                 digest: Some(digest.to_string()),
                 since: Some(conditions::time(view.now).0),
@@ -168,7 +168,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
                 },
                 false => Next::Now,
             };
-            let mut decision = view.decide(&said, clock, next);
+            let mut decision = view.decide(&summary, clock, next);
             if view.previous.processing_digest.is_none() && view.previous.ready().is_some() {
                 // The first digest is not a restart, so keep the previous state and conditions.
                 decision.status.state = view.previous.state;
@@ -199,15 +199,15 @@ pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
                 activity: Reason::Processing,
                 restart: *progress,
             };
-            view.open_end(State::Processing, Reason::Processing, waits_for, next)
+            view.not_ready(State::Processing, Reason::Processing, waits_for, next)
         }
         Outcome::Ready => view.ready(),
         Outcome::Failed(error) => view.failed(error),
         Outcome::Suspended => {
-            let said = Said::new(State::Pending, Reason::Suspended, "Suspended by its spec");
+            let summary = Summary::new(State::Pending, Reason::Suspended, "Suspended by its spec");
             view.decide(
-                &said,
-                Clock::standing(view.previous),
+                &summary,
+                Clock::stopped(view.previous),
                 Next::After(view.timing.requeue),
             )
         }
@@ -216,19 +216,19 @@ pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
 }
 
 /// Whether a status refers to this digest.
-fn is_about(status: &ComponentStatus, digest: Digest) -> bool {
+fn has_digest(status: &ComponentStatus, digest: Digest) -> bool {
     let about = status.processing_digest.as_deref();
     about.is_some_and(|about| digest.is(about))
 }
 
 /// The state, reason and message to report.
-struct Said {
+struct Summary {
     state: State,
     reason: Reason,
     message: String,
 }
 
-impl Said {
+impl Summary {
     fn new(state: State, reason: Reason, message: impl Into<String>) -> Self {
         Self {
             state,
@@ -253,7 +253,7 @@ impl Clock {
         }
     }
 
-    fn standing(status: &ComponentStatus) -> Self {
+    fn stopped(status: &ComponentStatus) -> Self {
         Self {
             since: None,
             ..Self::of(status)
@@ -275,9 +275,9 @@ impl Clock {
 
 impl View<'_> {
     /// Runs the clock for a component that is not ready. Reports the given state, or a timeout after the deadline.
-    fn open_end(&self, state: State, reason: Reason, message: &str, next: Next) -> Decision {
+    fn not_ready(&self, state: State, reason: Reason, message: &str, next: Next) -> Decision {
         let clock = Clock::running(self.previous, self.now);
-        let said = if clock::is_over(self.deadline(&clock), self.now) {
+        let summary = if clock::is_over(self.deadline(&clock), self.now) {
             let state = match state {
                 State::Pending => State::Pending,
                 _ => State::Error,
@@ -285,20 +285,20 @@ impl View<'_> {
             let limit =
                 SignedDuration::try_from(self.timing.timeout).unwrap_or(SignedDuration::MAX);
             let message = format!("Not ready within {}: {message}", duration::show(limit));
-            Said::new(state, Reason::Timeout, message)
+            Summary::new(state, Reason::Timeout, message)
         } else {
-            Said::new(state, reason, message)
+            Summary::new(state, reason, message)
         };
-        self.decide(&said, clock, next)
+        self.decide(&summary, clock, next)
     }
 
     fn failed(&self, error: &Error) -> Decision {
-        let (state, reason) = if error.passes() {
+        let (state, reason) = if error.is_transient() {
             (State::Pending, Reason::Retrying)
         } else {
             (State::Error, Reason::Error)
         };
-        self.open_end(state, reason, &error.to_string(), self.after(error))
+        self.not_ready(state, reason, &error.to_string(), self.after(error))
     }
 
     /// When to retry after an error.
@@ -312,7 +312,7 @@ impl View<'_> {
     }
 
     fn ready(&self) -> Decision {
-        let said = Said::new(
+        let summary = Summary::new(
             State::Ready,
             Reason::Ready,
             "All objects exist and are ready",
@@ -323,7 +323,7 @@ impl View<'_> {
         } else {
             Next::After(self.timing.requeue)
         };
-        let mut decision = self.decide(&said, Clock::standing(self.previous), next);
+        let mut decision = self.decide(&summary, Clock::stopped(self.previous), next);
         let was_ready = self.previous.state == Some(State::Ready);
         decision.status.applied_generation = Some(self.generation);
         if !was_ready || self.previous.applied_generation != Some(self.generation) {
@@ -358,7 +358,7 @@ impl View<'_> {
                 (State::Deleting, Reason::DeletionBlocked, by.clone(), next)
             }
             Deletion::Failed(error) => {
-                let (state, reason) = if error.passes() {
+                let (state, reason) = if error.is_transient() {
                     (State::DeletionPending, Reason::DeletionRetrying)
                 } else {
                     (State::Error, Reason::Error)
@@ -370,7 +370,7 @@ impl View<'_> {
             digest: None,
             since: None,
         };
-        self.decide(&Said::new(state, reason, message), clock, next)
+        self.decide(&Summary::new(state, reason, message), clock, next)
     }
 
     fn deadline(&self, clock: &Clock) -> Option<Timestamp> {
@@ -379,15 +379,15 @@ impl View<'_> {
         clock::deadline(clock.since?, timeout)
     }
 
-    fn decide(&self, said: &Said, clock: Clock, next: Next) -> Decision {
+    fn decide(&self, summary: &Summary, clock: Clock, next: Next) -> Decision {
         let deadline = self.deadline(&clock);
         let status = ComponentStatus {
             observed_generation: Some(self.generation),
             processing_digest: clock.digest,
             processing_since: clock.since.map(Time),
             processing_deadline: deadline.map(Time),
-            conditions: Some(self.conditions(said)),
-            state: Some(said.state),
+            conditions: Some(self.conditions(summary)),
+            state: Some(summary.state),
             ..self.previous.clone()
         };
         Decision {
@@ -397,20 +397,20 @@ impl View<'_> {
     }
 
     /// The Ready condition, and the conditions that kstatus needs.
-    fn conditions(&self, said: &Said) -> Vec<windlass_api::Condition> {
-        let ready = match said.state {
+    fn conditions(&self, summary: &Summary) -> Vec<windlass_api::Condition> {
+        let ready = match summary.state {
             State::Ready => Status::True,
             State::Error => Status::False,
             State::Processing | State::Pending | State::Deleting | State::DeletionPending => {
                 Status::Unknown
             }
         };
-        let mut all = vec![(READY, ready, said.reason.as_str())];
-        match said.reason {
+        let mut all = vec![(READY, ready, summary.reason.as_str())];
+        match summary.reason {
             Reason::Timeout => all.push((STALLED, Status::True, Reason::Timeout.as_str())),
             Reason::Error => all.push((RECONCILING, Status::True, "ProgressingWithRetry")),
             Reason::FirstSeen | Reason::Processing | Reason::Restarting | Reason::Retrying => {
-                all.push((RECONCILING, Status::True, said.reason.as_str()));
+                all.push((RECONCILING, Status::True, summary.reason.as_str()));
             }
             Reason::Ready
             | Reason::Suspended
@@ -425,7 +425,7 @@ impl View<'_> {
                     type_,
                     status,
                     reason,
-                    message: said.message.clone(),
+                    message: summary.message.clone(),
                     observed_generation: Some(self.generation),
                 };
                 new.build(previous, self.now)

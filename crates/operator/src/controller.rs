@@ -58,12 +58,12 @@ impl Controller {
     /// Works until the queue is closed.
     pub(crate) async fn work(self) {
         let span_of = |key: &ObjectKey| tracing::error_span!("work", runtime = %key);
-        let looked = |took, has_failed| self.metrics.looked(took, has_failed);
+        let on_done = |took, has_failed| self.metrics.reconciled(took, has_failed);
         let queue = self.world.queue.clone();
-        worker::work(queue, span_of, looked, |key| self.look(key)).await;
+        worker::work(queue, span_of, on_done, |key| self.reconcile(key)).await;
     }
 
-    async fn look(&self, key: ObjectKey) -> Result<Next, ApiError> {
+    async fn reconcile(&self, key: ObjectKey) -> Result<Next, ApiError> {
         let Some(runtime) = self.world.runtime(&key) else {
             for id in Kind::ALL.map(|kind| id_of(kind, &key)) {
                 self.objects.forget(&id);
@@ -88,21 +88,21 @@ impl Controller {
         if let Pass::CheckFailed(why) | Pass::ApplyFailed(_, why) = &pass {
             self.metrics.failed();
             tracing::warn!(why, "reconciling the Runtime failed; will retry");
-            self.tell_failure(&runtime, why);
+            self.report_failure(&runtime, why);
         }
         Ok(next)
     }
 
     /// Applies the objects of a Runtime, if its Secrets exist.
     async fn pass(&self, runtime: &Runtime) -> Result<(Pass, Next), ApiError> {
-        let again = Next::Backoff(None);
+        let backoff = Next::Backoff(None);
         let (key, secrets) = (ObjectKey::of(runtime), &self.world.secrets);
-        let tells = secrets.tells(Referenced::Secret);
+        let is_healthy = secrets.is_healthy(Referenced::Secret);
         let names = runtime.spec.secrets();
         match secrets.missing(&key, Referenced::Secret, &names).await {
-            Err(error) => return Ok((Pass::CheckFailed(error.to_string()), again)),
+            Err(error) => return Ok((Pass::CheckFailed(error.to_string()), backoff)),
             Ok(names) if !names.is_empty() => {
-                let next = if tells { Next::Event } else { again };
+                let next = if is_healthy { Next::Event } else { backoff };
                 return Ok((Pass::Missing(names), next));
             }
             Ok(_) => {}
@@ -124,7 +124,7 @@ impl Controller {
         let Err(incomplete) = self.objects.apply(&objects).await else {
             return Ok((Pass::Applied, Next::Event));
         };
-        let next = incomplete.retry.map_or(again, Next::After);
+        let next = incomplete.retry.map_or(backoff, Next::After);
         Ok((pass_of(&incomplete.object, incomplete.obstacle)?, next))
     }
 
@@ -162,43 +162,43 @@ impl Controller {
             return Ok(());
         }
         let mut changed = runtime.clone();
-        let news = events::transitions(runtime.status.as_ref(), &status);
+        let transitions = events::transitions(runtime.status.as_ref(), &status);
         changed.status = Some(status);
         match self.world.write_status(&self.writer, &changed).await {
             Ok(()) => {}
             Err(ApiError::NotFound(_)) => return Ok(()),
             Err(error @ ApiError::Conflict(_)) => return Err(error),
             Err(error) => {
-                self.tell_failure(runtime, &format!("its status can't be written: {error}"));
+                self.report_failure(runtime, &format!("its status can't be written: {error}"));
                 return Err(error);
             }
         }
-        for one in news {
-            self.tell(runtime, one);
+        for one in transitions {
+            self.send_event(runtime, one);
         }
         Ok(())
     }
 
     /// A process that is no longer the leader reports no failure, because another one continues.
-    fn tell_failure(&self, runtime: &Runtime, why: &str) {
+    fn report_failure(&self, runtime: &Runtime, why: &str) {
         if self.writer.gate().is_open() {
-            self.tell(runtime, events::failure(why));
+            self.send_event(runtime, events::failure(why));
         }
     }
 
-    fn tell(&self, runtime: &Runtime, news: Transition) {
+    fn send_event(&self, runtime: &Runtime, transition: Transition) {
         self.events.send(NewEvent {
             regarding: reference_to(runtime),
             related: None,
-            severity: if news.is_warning {
+            severity: if transition.is_warning {
                 Severity::Warning
             } else {
                 Severity::Normal
             },
-            reason: news.reason,
-            action: news.action,
-            note: news.note,
-            about: news.index,
+            reason: transition.reason,
+            action: transition.action,
+            note: transition.note,
+            about: transition.index,
             annotations: BTreeMap::new(),
         });
     }

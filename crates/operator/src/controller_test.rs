@@ -33,7 +33,10 @@ async fn tells(gate: Gate) -> bool {
     world.observe_runtime(runtime);
     let writer = writer.with_gate(gate);
     let controller = Controller::new(world.clone(), writer, events, metrics, Deadline::default());
-    assert!(controller.look(key).await.is_err(), "it is tried again");
+    assert!(
+        controller.reconcile(key).await.is_err(),
+        "it is tried again"
+    );
     caches.stop();
     drop(controller);
     sender.await.unwrap();

@@ -50,8 +50,8 @@
 //! more than the counts of ready and available Pods, because old Pods meet those during a rollout. Rows 8 and 9 require
 //! an observed generation. Otherwise, a stale condition would mark the change that fixes a failure as failed.
 
+mod conditions;
 mod deployment;
-mod say;
 
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::Deployment;
@@ -142,25 +142,25 @@ pub fn row(view: &View<'_>) -> Option<Row> {
         Pass::Applied => {}
     }
     // A terminating Deployment stops serving soon. The operator recreates it when it is gone.
-    let is_there = |one: &&Deployment| one.metadata.deletion_timestamp.is_none();
-    let Some(deployment) = view.deployment.filter(is_there) else {
+    let is_active = |one: &&Deployment| one.metadata.deletion_timestamp.is_none();
+    let Some(deployment) = view.deployment.filter(is_active) else {
         return Some(Row::NoDeployment);
     };
-    let seen = Observed::of(deployment);
+    let observed = Observed::of(deployment);
     let desired = view.runtime.spec.desired_replicas();
     Some(if desired == 0 {
-        if seen.is_at_zero() {
+        if observed.is_at_zero() {
             Row::AtZero
         } else {
             Row::ToZero
         }
-    } else if !seen.is_observed {
+    } else if !observed.is_observed {
         Row::Unobserved
-    } else if seen.deadline_exceeded {
+    } else if observed.deadline_exceeded {
         Row::DeadlineExceeded
-    } else if seen.replica_failure.is_some() {
+    } else if observed.replica_failure.is_some() {
         Row::ReplicaFailure
-    } else if seen.is_rolled_out(desired) {
+    } else if observed.is_rolled_out(desired) {
         Row::RolledOut
     } else {
         Row::RollingOut
@@ -172,18 +172,18 @@ pub fn row(view: &View<'_>) -> Option<Row> {
 pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     let row = row(view)?;
     let runtime = view.runtime;
-    let seen = view.deployment.map(Observed::of);
-    let available = seen.map_or(0, |seen| seen.available);
+    let observed = view.deployment.map(Observed::of);
+    let available = observed.map_or(0, |observed| observed.available);
     let generation = runtime.metadata.generation;
     let previous = runtime.status.as_ref();
     let old = previous.and_then(|status| status.conditions.as_deref());
-    let said = say::conditions(row, view, seen.unwrap_or_default());
-    let conditions = said.into_iter().map(|said| {
+    let drafts = conditions::for_row(row, view, observed.unwrap_or_default());
+    let conditions = drafts.into_iter().map(|draft| {
         let new = NewCondition {
-            type_: said.type_.as_str(),
-            status: said.status,
-            reason: said.reason.as_str(),
-            message: said.message,
+            type_: draft.type_.as_str(),
+            status: draft.status,
+            reason: draft.reason.as_str(),
+            message: draft.message,
             observed_generation: generation,
         };
         new.build(old.unwrap_or_default(), now)
@@ -192,7 +192,7 @@ pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
         conditions: Some(conditions.collect()),
         observed_generation: generation,
         desired_replicas: Some(runtime.spec.desired_replicas()),
-        ready_replicas: Some(seen.map_or(0, |seen| seen.ready)),
+        ready_replicas: Some(observed.map_or(0, |observed| observed.ready)),
         available_replicas: Some(available),
         current_image: view.deployment.and_then(deployment::image),
         endpoint: view.has_service.then(|| endpoint(runtime)).flatten(),
@@ -211,7 +211,7 @@ pub fn endpoint(runtime: &Runtime) -> Option<String> {
 }
 
 /// A condition without its time.
-struct Said {
+struct ConditionDraft {
     type_: Type,
     status: Status,
     reason: Reason,

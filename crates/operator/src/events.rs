@@ -36,34 +36,34 @@ pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Tran
         before: before.unwrap_or_default(),
         after: new.conditions.as_deref().unwrap_or_default(),
     };
-    let mut news = Vec::new();
-    news.extend(
+    let mut events = Vec::new();
+    events.extend(
         changed
             .to(Type::ConfigurationValid, Status::False)
-            .map(|one| tell(one, true, "ConfigurationInvalid", VALIDATE)),
+            .map(|one| event(one, true, "ConfigurationInvalid", VALIDATE)),
     );
-    news.extend(
+    events.extend(
         changed
             .to(Type::Degraded, Status::True)
-            .map(|one| tell(one, true, "RuntimeDegraded", OBSERVE)),
+            .map(|one| event(one, true, "RuntimeDegraded", OBSERVE)),
     );
-    if let Some(healed) = changed.healed() {
-        news.push(tell(healed, false, "RuntimeRecovered", OBSERVE));
+    if let Some(recovered) = changed.recovered() {
+        events.push(event(recovered, false, "RuntimeRecovered", OBSERVE));
     }
-    news.extend(
+    events.extend(
         changed
             .to(Type::Progressing, Status::True)
-            .map(|one| tell(one, false, "RuntimeProgressing", RECONCILE)),
+            .map(|one| event(one, false, "RuntimeProgressing", RECONCILE)),
     );
-    news.extend(changed.to(Type::Ready, Status::True).map(|one| {
+    events.extend(changed.to(Type::Ready, Status::True).map(|one| {
         let reason = if one.reason == Reason::ScaledToZero.as_str() {
             "RuntimeScaledToZero"
         } else {
             "RuntimeReady"
         };
-        tell(one, false, reason, OBSERVE)
+        event(one, false, reason, OBSERVE)
     }));
-    news
+    events
 }
 
 /// The event for each failed reconcile.
@@ -94,14 +94,19 @@ impl<'a> Changed<'a> {
     }
 
     /// The Degraded condition, if it has changed from True to False.
-    fn healed(&self) -> Option<&'a Condition> {
+    fn recovered(&self) -> Option<&'a Condition> {
         let was = find(self.before, Type::Degraded.as_str())?;
         let now = find(self.after, Type::Degraded.as_str())?;
         (status(was) == Status::True && status(now) == Status::False).then_some(now)
     }
 }
 
-fn tell(condition: &Condition, is_warning: bool, reason: &str, action: &'static str) -> Transition {
+fn event(
+    condition: &Condition,
+    is_warning: bool,
+    reason: &str,
+    action: &'static str,
+) -> Transition {
     Transition {
         is_warning,
         reason: reason.to_owned(),

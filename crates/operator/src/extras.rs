@@ -27,17 +27,17 @@ pub fn first(wanted: &Value, live: &Value) -> Option<String> {
 fn pod(wanted: &Value, live: &Value) -> Option<String> {
     let flags = ["hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace"];
     let set = flags.into_iter().find(|flag| live[*flag] == true);
-    let set = set.or_else(|| is_given(&live["initContainers"]).then_some("initContainers"));
+    let set = set.or_else(|| is_set(&live["initContainers"]).then_some("initContainers"));
     set.map(|field| format!("/{field}"))
-        .or_else(|| more(wanted, live, "containers", "name"))
-        .or_else(|| more(wanted, live, "volumes", "name"))
-        .or_else(|| within(wanted, live, "volumes", "name"))
+        .or_else(|| extra_item(wanted, live, "containers", "name"))
+        .or_else(|| extra_item(wanted, live, "volumes", "name"))
+        .or_else(|| extra_in_items(wanted, live, "volumes", "name"))
         .or_else(|| context(wanted, live))
 }
 
 fn container(wanted: &Value, live: &Value) -> Option<String> {
     let given = ["command", "args", "lifecycle", "volumeDevices", "envFrom"];
-    let set = given.into_iter().find(|field| is_given(&live[*field]));
+    let set = given.into_iter().find(|field| is_set(&live[*field]));
     let lists = [
         ("env", "name"),
         ("ports", "containerPort"),
@@ -45,7 +45,7 @@ fn container(wanted: &Value, live: &Value) -> Option<String> {
     ];
     let in_lists = || {
         lists.into_iter().find_map(|(list, key)| {
-            more(wanted, live, list, key).or_else(|| within(wanted, live, list, key))
+            extra_item(wanted, live, list, key).or_else(|| extra_in_items(wanted, live, list, key))
         })
     };
     set.map(|field| format!("/{field}"))
@@ -55,11 +55,11 @@ fn container(wanted: &Value, live: &Value) -> Option<String> {
 
 fn context(wanted: &Value, live: &Value) -> Option<String> {
     let field = "securityContext";
-    surplus(&wanted[field], &live[field]).map(|found| format!("/{field}{found}"))
+    extra_field(&wanted[field], &live[field]).map(|found| format!("/{field}{found}"))
 }
 
 /// Finds an extra item or a duplicate key in a list.
-fn more(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
+fn extra_item(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     let (wanted, live) = (items(wanted, list), items(live, list));
     let is_wanted = |item: &Value| wanted.iter().any(|known| known[key] == item[key]);
     let is_second = |index: usize| live[..index].iter().any(|one| one[key] == live[index][key]);
@@ -68,12 +68,12 @@ fn more(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
 }
 
 /// Finds an extra field in the desired items of a list.
-fn within(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
+fn extra_in_items(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     let wanted = items(wanted, list);
     let mut live = items(live, list).iter().enumerate();
     live.find_map(|(index, item)| {
         let known = wanted.iter().find(|known| known[key] == item[key])?;
-        let found = surplus(known, item)?;
+        let found = extra_field(known, item)?;
         Some(format!("/{list}/{index}{found}"))
     })
 }
@@ -83,12 +83,12 @@ fn items<'a>(of: &'a Value, list: &str) -> &'a [Value] {
 }
 
 /// Finds an extra field at any depth.
-fn surplus(wanted: &Value, live: &Value) -> Option<String> {
+fn extra_field(wanted: &Value, live: &Value) -> Option<String> {
     let mut fields = live.as_object()?.iter();
     fields.find_map(|(field, value)| {
         let found = match wanted.get(field) {
-            Some(known) => surplus(known, value)?,
-            None if is_given(value) && !is_default(field, value) => String::new(),
+            Some(known) => extra_field(known, value)?,
+            None if is_set(value) && !is_default(field, value) => String::new(),
             None => return None,
         };
         Some(format!("/{field}{found}"))
@@ -109,7 +109,7 @@ fn own_container(wanted: &Value, live: &Value) -> Option<Value> {
         .cloned()
 }
 
-fn is_given(value: &Value) -> bool {
+fn is_set(value: &Value) -> bool {
     match value {
         Value::Null | Value::Bool(false) => false,
         Value::Array(items) => !items.is_empty(),

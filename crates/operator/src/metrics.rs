@@ -71,7 +71,7 @@ impl Metrics {
     }
 
     /// Records a finished reconcile.
-    pub(crate) fn looked(&self, took: Duration, has_failed: bool) {
+    pub(crate) fn reconciled(&self, took: Duration, has_failed: bool) {
         self.duration.observe(took.as_secs_f64());
         if has_failed {
             self.errors.inc();

@@ -136,18 +136,18 @@ pub fn objects(runtime: &Runtime, deadline: Deadline) -> Vec<Owned> {
 /// Like [`objects()`], with a choice of variables.
 #[must_use]
 pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables) -> Vec<Owned> {
-    let Some(of) = Of::new(runtime, variables) else {
+    let Some(parent) = Parent::new(runtime, variables) else {
         return Vec::new();
     };
-    let data = of.environment(&runtime.spec);
+    let data = parent.environment(&runtime.spec);
     let checksum = Digest::of_json(&data).to_string();
-    let selector = Value::Object(of.selector());
+    let selector = Value::Object(parent.selector());
     let service = json!({
         "type": service_type(&runtime.spec).as_str(),
         "selector": selector,
         "ports": [{ "name": "http", "port": runtime.spec.port(), "protocol": "TCP", "targetPort": "http" }],
     });
-    let deployment = pods::deployment(&of, &runtime.spec, &checksum, deadline);
+    let deployment = pods::deployment(&parent, &runtime.spec, &checksum, deadline);
     let budget = json!({ "maxUnavailable": 1, "selector": { "matchLabels": selector } });
     Kind::ALL
         .into_iter()
@@ -159,20 +159,20 @@ pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables)
                 Kind::Deployment => ("spec", deployment.clone()),
                 Kind::PodDisruptionBudget => ("spec", budget.clone()),
             };
-            of.object(kind, field, content)
+            parent.object(kind, field, content)
         })
         .collect()
 }
 
 /// The Runtime that owns the objects.
-struct Of<'a> {
+struct Parent<'a> {
     name: &'a str,
     namespace: &'a str,
     uid: &'a str,
     variables: Variables,
 }
 
-impl<'a> Of<'a> {
+impl<'a> Parent<'a> {
     fn new(runtime: &'a Runtime, variables: Variables) -> Option<Self> {
         Some(Self {
             name: runtime.metadata.name.as_deref()?,

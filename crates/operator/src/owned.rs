@@ -20,7 +20,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::runtime::{self, Runtime};
-use windlass_component::look::Need;
+use windlass_component::decision::Need;
 use windlass_component::owned::OwnedObject;
 use windlass_member::compare;
 use windlass_member::decision::{
@@ -120,18 +120,18 @@ impl OwnedObject for RuntimeObject<'_> {
     }
 
     fn difference(&self, live: &DynamicObject) -> Option<String> {
-        astray(self.kind, &self.manifest, live)
+        first_difference(self.kind, &self.manifest, live)
     }
 }
 
 /// Whether an object was last applied with the current manifest. Any difference then comes from somebody else.
 fn has_current_manifest(wanted: &Manifest, live: &DynamicObject) -> bool {
-    let asked = wanted
+    let digest = wanted
         .object
         .pointer("/metadata/annotations")
         .and_then(|all| all.get(APPLIED))
         .and_then(Value::as_str);
-    asked.is_some() && annotation(live, APPLIED) == asked
+    digest.is_some() && annotation(live, APPLIED) == digest
 }
 
 /// Objects of others are never taken over, and reported at once.
@@ -147,7 +147,7 @@ fn ownership(live: &DynamicObject, owner: Owner<'_>) -> Ownership {
         Some(other) if other.uid == owner.uid => Ownership::Ours,
         Some(other) if is_runtime(other) && other.name == owner.name => Ownership::Predecessors,
         Some(_) => Ownership::Rivals,
-        None if !is_made_by_us(live) => Ownership::Unowned,
+        None if !is_created_by_us(live) => Ownership::Unowned,
         None => Ownership::Ours,
     }
 }
@@ -157,7 +157,7 @@ fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
         Content::Immutable
     } else if surplus(kind, wanted, live).is_some() {
         Content::Extended
-    } else if lack(wanted, live).is_some() {
+    } else if missing_or_changed(wanted, live).is_some() {
         Content::Changed
     } else {
         Content::Equal
@@ -167,8 +167,15 @@ fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
 /// Returns a JSON pointer to the first difference from the desired state. In the response to an apply, that is a field
 /// that the cluster has mutated.
 #[must_use]
+pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
+    missing_or_changed(wanted, live).or_else(|| surplus(kind, wanted, live))
+}
+
+/// The former name of [`first_difference`].
+#[deprecated(note = "use `first_difference`")]
+#[must_use]
 pub fn astray(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
-    lack(wanted, live).or_else(|| surplus(kind, wanted, live))
+    first_difference(kind, wanted, live)
 }
 
 /// Selects the environment variables of a Runtime's Pods. Pods from an earlier operator version keep their variables
@@ -191,7 +198,7 @@ pub fn variables(runtime: &Runtime, deadline: Deadline, live: Option<&DynamicObj
     }
 }
 
-fn lack(wanted: &Manifest, live: &DynamicObject) -> Option<String> {
+fn missing_or_changed(wanted: &Manifest, live: &DynamicObject) -> Option<String> {
     let unowned = || controller(live).is_none();
     compare::first_difference(wanted, live)
         .or_else(|| unowned().then(|| "/metadata/ownerReferences".to_owned()))
@@ -213,7 +220,7 @@ fn is_runtime(owner: &OwnerReference) -> bool {
     owner.kind == "Runtime" && group == Some(runtime::GROUP)
 }
 
-fn is_made_by_us(live: &DynamicObject) -> bool {
+fn is_created_by_us(live: &DynamicObject) -> bool {
     is_labelled(live) && live.annotations().contains_key(APPLIED)
 }
 
@@ -224,12 +231,12 @@ fn is_labelled(object: &DynamicObject) -> bool {
 }
 
 fn foreign(wanted: &Manifest, live: Option<&DynamicObject>, owner: Owner<'_>) -> String {
-    let whose = match live.and_then(controller) {
+    let reason = match live.and_then(controller) {
         Some(other) => format!("it belongs to {} {}", other.kind, other.name),
         None => "the operator did not create it".to_owned(),
     };
     format!(
-        "{} already exists, and {whose}: the operator leaves it unchanged. Delete or rename it, or give Runtime {} \
+        "{} already exists, and {reason}: the operator leaves it unchanged. Delete or rename it, or give Runtime {} \
          another name",
         wanted.id, owner.name
     )

@@ -30,7 +30,7 @@ use crate::state::{Decision, Deletion, Next, Outcome, Timing, View, close, open}
 use crate::status::{ComponentStatus, InventoryItem};
 
 /// Timeout for each part of a reconcile that could hang.
-const LONGEST: Duration = Duration::from_secs(600);
+const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The state of one reconcile.
 struct Pass<C: Component> {
@@ -56,7 +56,7 @@ impl<C: Component> Shared<C> {
         let Some(component) = self.components.get(key) else {
             self.engine.forget(key).await;
             self.references.claim(key, &[]);
-            self.ladders.remove(key);
+            self.backoffs.remove(key);
             return Ok(None);
         };
         let object = match &component.0 {
@@ -79,9 +79,9 @@ impl<C: Component> Shared<C> {
         }
         if pass.settings.is_suspended {
             let decision = close(&pass.view(), &Outcome::Suspended);
-            return self.settle(pass, decision).await.map(Some);
+            return self.finish(pass, decision).await.map(Some);
         }
-        let known = unbroken(async {
+        let known = guarded(async {
             let loaded = self.load(&pass, false).await?;
             let digest = self.digest(&pass, &loaded)?;
             Ok((loaded, digest))
@@ -91,17 +91,17 @@ impl<C: Component> Shared<C> {
         let digest = digest.map_err(Clone::clone);
         pass.digest = digest.as_ref().ok().copied();
         if let Some(decision) = open(&pass.view(), &digest) {
-            return self.settle(pass, decision).await.map(Some);
+            return self.finish(pass, decision).await.map(Some);
         }
         let Ok((loaded, _)) = known else {
             // `open` has already ended the reconcile if loading failed.
             return Ok(Some(Next::Backoff(None)));
         };
-        let outcome = unbroken(self.reconcile(&mut pass, &loaded)).await;
+        let outcome = guarded(self.reconcile(&mut pass, &loaded)).await;
         let outcome =
             outcome.unwrap_or_else(|error| Outcome::Failed(loaded.without_secrets(error)));
         let decision = close(&pass.view(), &outcome);
-        self.settle(pass, decision).await.map(Some)
+        self.finish(pass, decision).await.map(Some)
     }
 
     async fn load(&self, pass: &Pass<C>, is_deleting: bool) -> Result<Loaded, Error> {
@@ -187,7 +187,7 @@ impl<C: Component> Shared<C> {
         if !pass.object.finalizers().contains(&self.finalizer()) {
             return Ok(None);
         }
-        let deletion = match unbroken(self.delete_objects(&mut pass)).await {
+        let deletion = match guarded(self.delete_objects(&mut pass)).await {
             Ok(None) => {
                 self.remove_finalizer(&pass).await?;
                 return Ok(None);
@@ -196,14 +196,15 @@ impl<C: Component> Shared<C> {
             Err(error) => Deletion::Failed(error),
         };
         let decision = close(&pass.view(), &Outcome::Deletion(deletion));
-        self.settle(pass, decision).await.map(Some)
+        self.finish(pass, decision).await.map(Some)
     }
 
     /// Returns what the deletion waits for, or `None` if all objects are gone. Loads references only if there are
     /// delete hooks. Without such hooks, it does no harm that deleting a namespace also deletes the referenced objects.
     async fn delete_objects(&self, pass: &mut Pass<C>) -> Result<Option<Deletion>, Error> {
-        let is_last = |moment: &Moment| matches!(moment, Moment::PreDelete | Moment::PostDelete);
-        let loaded = match self.hooks.iter().any(|(moment, _)| is_last(moment)) {
+        let is_delete_hook =
+            |moment: &Moment| matches!(moment, Moment::PreDelete | Moment::PostDelete);
+        let loaded = match self.hooks.iter().any(|(moment, _)| is_delete_hook(moment)) {
             true => self.load(pass, true).await?,
             false => Loaded::default(),
         };
@@ -219,10 +220,10 @@ impl<C: Component> Shared<C> {
         self.hooks(Moment::PreDelete, pass, loaded).await?;
         let items = pass.previous.items();
         // An orphaned kind remains available to its users.
-        let going = items
+        let to_delete = items
             .iter()
             .filter(|item| item.delete_policy.deletes_in_the_end());
-        let mut types: Vec<_> = going.flat_map(InventoryItem::provided).collect();
+        let mut types: Vec<_> = to_delete.flat_map(InventoryItem::provided).collect();
         types.extend(pass.settings.managed_types.iter().cloned());
         if let Some(how) = self.engine.used(&types, &pass.owner).await? {
             return Ok(Some(Deletion::Blocked(format!("its kinds are {how}"))));
@@ -362,12 +363,12 @@ impl<C: Component> Shared<C> {
     }
 
     /// Writes the status if it has changed, and reports the transition.
-    async fn settle(&self, pass: Pass<C>, decision: Decision) -> Result<Next, ApiError> {
+    async fn finish(&self, pass: Pass<C>, decision: Decision) -> Result<Next, ApiError> {
         let mut status = pass.status.clone();
         *status.as_mut() = decision.status;
         if pass.object.status() != Some(&status) {
             self.write(&pass.object, status.clone()).await?;
-            self.tell(&pass.object, &pass.previous, status.as_ref(), pass.digest);
+            self.report_transition(&pass.object, &pass.previous, status.as_ref(), pass.digest);
         }
         // Also requeue at the deadline, to report a timeout on time.
         let deadline = status.as_ref().processing_deadline.as_ref();
@@ -419,8 +420,8 @@ impl<C: Component> Pass<C> {
 }
 
 /// Turns a panic or a hang in the author's code into an error, so that it affects only one component.
-async fn unbroken<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    let caught = tokio::time::timeout(LONGEST, AssertUnwindSafe(work).catch_unwind()).await;
+async fn guarded<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    let caught = tokio::time::timeout(STEP_TIMEOUT, AssertUnwindSafe(work).catch_unwind()).await;
     let Ok(caught) = caught else {
         return Err(Error::Outage {
             message: "it took too long; will retry".to_owned(),

@@ -199,9 +199,16 @@ impl ReferenceWatches {
 
     /// Whether the watch of a kind reports what is created and deleted from now on.
     #[must_use]
-    pub fn tells(&self, kind: Kind) -> bool {
+    pub fn is_healthy(&self, kind: Kind) -> bool {
         let cache = self.cache(kind);
         cache.is_synced() && cache.failure().is_none()
+    }
+
+    /// The former name of [`Self::is_healthy`].
+    #[deprecated(note = "use `is_healthy`")]
+    #[must_use]
+    pub fn tells(&self, kind: Kind) -> bool {
+        self.is_healthy(kind)
     }
 
     /// Returns the objects that a component names and that don't exist, in the order given. The component is queued
@@ -220,8 +227,8 @@ impl ReferenceWatches {
     ) -> Result<Vec<String>, ApiError> {
         self.waits(component, !names.is_empty());
         let is_watched = self.uses(component, names.iter().map(|name| (kind, *name)));
-        let cache = Some(self.cache(kind)).filter(|_| self.tells(kind));
-        let is_shown = |name: &str| {
+        let cache = Some(self.cache(kind)).filter(|_| self.is_healthy(kind));
+        let is_cached = |name: &str| {
             let key = ObjectKey::namespaced(component.namespace.clone(), name);
             cache
                 .as_ref()
@@ -236,7 +243,7 @@ impl ReferenceWatches {
                 Ok(found.map_err(ApiError::from_kube)?.is_some())
             }
         };
-        let missing = among(names, is_shown, ask).await?;
+        let missing = find_missing(names, is_cached, ask).await?;
         if is_watched {
             self.waits(component, false);
         }
@@ -244,14 +251,14 @@ impl ReferenceWatches {
     }
 }
 
-async fn among<F: Future<Output = Result<bool, ApiError>>>(
+async fn find_missing<F: Future<Output = Result<bool, ApiError>>>(
     names: &[&str],
-    is_shown: impl Fn(&str) -> bool,
+    is_cached: impl Fn(&str) -> bool,
     ask: impl Fn(String) -> F,
 ) -> Result<Vec<String>, ApiError> {
     let mut missing = Vec::new();
     for name in names {
-        if !is_shown(name) && !ask((*name).to_owned()).await? {
+        if !is_cached(name) && !ask((*name).to_owned()).await? {
             missing.push((*name).to_owned());
         }
     }

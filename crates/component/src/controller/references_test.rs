@@ -22,7 +22,7 @@ async fn the_server_is_asked_before_one_counts_as_missing() {
             requests.borrow_mut().push(name);
             async move { Ok(is_there) }
         };
-        let missing = among(named, |name| shown.contains(&name), ask).await;
+        let missing = find_missing(named, |name| shown.contains(&name), ask).await;
         assert_eq!(
             missing,
             Ok(expected.iter().map(ToString::to_string).collect())
@@ -34,7 +34,7 @@ async fn the_server_is_asked_before_one_counts_as_missing() {
 #[tokio::test]
 async fn what_can_not_be_told_is_no_answer() {
     let away = || ApiError::Unauthorized("no".to_owned());
-    let missing = among(&["a"], |_| false, |_| async { Err(away()) }).await;
+    let missing = find_missing(&["a"], |_| false, |_| async { Err(away()) }).await;
     assert_eq!(missing, Err(away()));
 }
 

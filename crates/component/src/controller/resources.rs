@@ -37,26 +37,26 @@ where
     Cache::start(name, api, watcher::Config::default(), options)
 }
 
-/// Returns cache options that queue an object when it is created or deleted, or when `is_news` returns true for its old
-/// and new version. Every change calls `told` first.
+/// Returns cache options that queue an object when it is created or deleted, or when `needs_reconcile` returns
+/// true for its old and new version. Every change calls `on_change` first.
 pub fn options<K: Resource + 'static>(
     queue: Queue<ObjectKey>,
-    is_news: fn(&DeserializeGuard<K>, &DeserializeGuard<K>) -> bool,
-    told: impl Fn(&Change<DeserializeGuard<K>>) + Send + Sync + 'static,
+    needs_reconcile: fn(&DeserializeGuard<K>, &DeserializeGuard<K>) -> bool,
+    on_change: impl Fn(&Change<DeserializeGuard<K>>) + Send + Sync + 'static,
 ) -> CacheOptions<DeserializeGuard<K>> {
     CacheOptions {
         on_change: Arc::new(move |change: &Change<DeserializeGuard<K>>| {
-            told(change);
+            on_change(change);
             if change.initial {
                 queue.add_initial(change.key.clone());
                 return;
             }
-            let is_news = match (&change.old, &change.new) {
-                (Some(old), Some(new)) => is_news(old, new),
+            let enqueue = match (&change.old, &change.new) {
+                (Some(old), Some(new)) => needs_reconcile(old, new),
                 (None, None) => false,
                 _ => true,
             };
-            if is_news {
+            if enqueue {
                 queue.add(change.key.clone());
             }
         }),

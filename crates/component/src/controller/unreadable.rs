@@ -49,7 +49,7 @@ impl<C: Component> Shared<C> {
         if status != stored {
             self.put_status(&kind, key, &raw, &status).await?;
             let invalid = DeserializeGuard::<C>(Err(why.clone()));
-            self.tell(&invalid, &previous, &decision.status, None);
+            self.report_transition(&invalid, &previous, &decision.status, None);
         }
         Ok(None)
     }
@@ -76,10 +76,10 @@ impl<C: Component> Shared<C> {
 }
 
 /// Overwrites a stored status with the fields of a new one.
-fn overlaid(mut stored: Value, said: &ComponentStatus) -> Value {
-    let said = serde_json::to_value(said).unwrap_or_default();
-    if let (Some(stored), Value::Object(said)) = (stored.as_object_mut(), said) {
-        stored.extend(said);
+fn overlaid(mut stored: Value, update: &ComponentStatus) -> Value {
+    let update = serde_json::to_value(update).unwrap_or_default();
+    if let (Some(stored), Value::Object(update)) = (stored.as_object_mut(), update) {
+        stored.extend(update);
     }
     stored
 }

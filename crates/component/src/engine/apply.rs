@@ -15,15 +15,15 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::object::{Marks, marked, state_of};
 use windlass_member::ownership;
 
+use crate::decision::{Facts, Need, is_recreated, need};
 use crate::dependent::{Dependent, Rank, kind_of};
 use crate::digest;
 use crate::engine::{CONCURRENCY, Engine, Work};
 use crate::error::Error;
-use crate::look::{Facts, Need, is_recreated, need};
 use crate::object::{Desired, Live, Request, Sent, Step, Target};
-use crate::owner::{Owner, Whose};
+use crate::owner::{OwnedBy, Owner};
 use crate::policy::{DeletePolicy, MissingNamespaces, UpdatePolicy};
-use crate::ready::{Stand, stand};
+use crate::ready::{Readiness, readiness};
 use crate::status::{InventoryItem, Phase};
 
 /// Retry delay for an object whose kind is not established yet.
@@ -43,20 +43,20 @@ enum Written {
 }
 
 impl Written {
-    fn is_news(self) -> bool {
+    fn is_change(self) -> bool {
         matches!(self, Self::Created | Self::Changed)
     }
 }
 
 /// The result for one object.
 #[derive(Default)]
-struct Done {
+struct ObjectResult {
     /// None when nothing was sent.
     written: Option<Written>,
     /// `None` if the object does not exist.
     uid: Option<String>,
     /// `None` if the object does not exist.
-    stand: Option<Stand>,
+    readiness: Option<Readiness>,
     /// The wait reason, if it is not ready.
     waits_for: Option<String>,
 }
@@ -92,7 +92,7 @@ impl Engine {
             stage = Some(rank.stage());
             let requests = members.iter().map(|at| {
                 let (one, item) = (&wanted[*at], &work.inventory[*at]);
-                self.one(one, item, kinds, work).boxed()
+                self.apply_one(one, item, kinds, work).boxed()
             });
             let requests: Vec<_> = requests.collect();
             let results: Vec<_> = stream::iter(requests).buffered(CONCURRENCY).collect().await;
@@ -100,8 +100,8 @@ impl Engine {
                 let id = wanted[at].id();
                 match result {
                     Ok(done) => {
-                        wrote |= done.written.is_some_and(Written::is_news);
-                        note(&mut work.inventory[at], &done, work.now);
+                        wrote |= done.written.is_some_and(Written::is_change);
+                        update_item(&mut work.inventory[at], &done, work.now);
                         waits.extend(done.waits_for.map(|what| format!("{id}: {what}")));
                     }
                     Err(error) => errors.push(error.context(&id.to_string())),
@@ -112,7 +112,7 @@ impl Engine {
                 break;
             }
         }
-        if let Some(error) = first_of(errors) {
+        if let Some(error) = first_error(errors) {
             return Err(error);
         }
         if waits.is_empty() {
@@ -123,7 +123,7 @@ impl Engine {
             wrote |= left.wrote;
             waits.extend(left.waits_for);
         }
-        Ok(match said(&waits) {
+        Ok(match summarize_waits(&waits) {
             Some(text) => Applied::Waits(text),
             None if wrote => {
                 Applied::Waits("checking the objects that were just applied".to_owned())
@@ -132,13 +132,13 @@ impl Engine {
         })
     }
 
-    async fn one(
+    async fn apply_one(
         &self,
         wanted: &Dependent,
         item: &InventoryItem,
         kinds: &HashMap<ManifestId, KnownKind>,
         work: &Work<'_>,
-    ) -> Result<Done, Error> {
+    ) -> Result<ObjectResult, Error> {
         let id = wanted.id();
         let Some(kind) = kinds.get(&kind_of(id)) else {
             return Err(Error::retriable(
@@ -169,9 +169,9 @@ impl Engine {
             step = self.objects.apply(target, &desired, Live::Absent).await?;
         }
         match step {
-            Step::Kept(live) => Ok(standing(id, &live, None, work)),
+            Step::Kept(live) => Ok(assess(id, &live, None, work)),
             Step::Terminating => Ok(waiting("it is being deleted; it will be recreated")),
-            Step::Recreate => self.make_room(wanted, kind, work).await,
+            Step::Recreate => self.delete_to_recreate(wanted, kind, work).await,
             Step::Refused(why) => Err(Error::Failed(why)),
             Step::Backoff(left) => {
                 let message = "somebody else keeps changing it, so the operator resets it less and less often";
@@ -188,14 +188,14 @@ impl Engine {
         wanted: &Dependent,
         kind: &KnownKind,
         work: &Work<'_>,
-    ) -> Result<Done, Error> {
+    ) -> Result<ObjectResult, Error> {
         let (id, is_refresh) = (wanted.id(), sent.need == Need::Again);
         match (
             sent.answer.map_err(|refusal| redacted(id, refusal)),
             sent.before,
         ) {
             (Ok(after), before) => {
-                self.note_left(id, &after);
+                self.record_write(id, &after);
                 let written = match before {
                     None => Written::Created,
                     Some(before) if before.resource_version() != after.resource_version() => {
@@ -204,7 +204,7 @@ impl Engine {
                     Some(_) if is_refresh => Written::Again,
                     Some(_) => Written::Same,
                 };
-                let done = standing(id, &after, Some(written), work);
+                let done = assess(id, &after, Some(written), work);
                 self.watches.observe(kind, after);
                 Ok(done)
             }
@@ -212,26 +212,26 @@ impl Engine {
             (Err(Error::Failed(_)), Some(live)) if is_refresh => {
                 // The reason is not logged, because it may quote values from Secrets.
                 tracing::debug!(object = %id, "the object is up to date; it can't be applied again");
-                Ok(standing(id, &live, Some(Written::Again), work))
+                Ok(assess(id, &live, Some(Written::Again), work))
             }
             (Err(Error::Failed(_)), Some(live))
-                if is_recreated(wanted, &work.owner.whose(&live.metadata)) =>
+                if is_recreated(wanted, &work.owner.owned_by(&live.metadata)) =>
             {
-                self.make_room(wanted, kind, work).await
+                self.delete_to_recreate(wanted, kind, work).await
             }
             (Err(error), _) => Err(error),
         }
     }
 
     /// Deletes an object to create it again. It reads the object first, because the cache may be outdated.
-    async fn make_room(
+    async fn delete_to_recreate(
         &self,
         wanted: &Dependent,
         kind: &KnownKind,
         work: &Work<'_>,
-    ) -> Result<Done, Error> {
+    ) -> Result<ObjectResult, Error> {
         if let Some(live) = self.read(kind, wanted.id()).await?
-            && work.owner.whose(&live.metadata) == Whose::Ours
+            && work.owner.owned_by(&live.metadata) == OwnedBy::Ours
         {
             self.delete_live(kind, &live).await?;
         }
@@ -328,7 +328,7 @@ impl Desired for Marked<'_> {
                     object.metadata.resource_version = live.resource_version();
                 }
             }
-            Some(live) => object = in_place_of(object, wanted.id(), live),
+            Some(live) => object = replacement(object, wanted.id(), live),
             None => {}
         }
         Ok(Request { object, migration })
@@ -363,17 +363,18 @@ fn redacted(id: &ManifestId, refusal: Refusal) -> Error {
 
 /// Builds the replacement for a live object. Preserves finalizers, owner references, and fields that the cluster
 /// manages.
-fn in_place_of(mut object: DynamicObject, id: &ManifestId, live: &DynamicObject) -> DynamicObject {
+fn replacement(mut object: DynamicObject, id: &ManifestId, live: &DynamicObject) -> DynamicObject {
     object.metadata.resource_version = live.resource_version();
     let annotations = object.annotations_mut();
     for (key, value) in live.annotations() {
-        if is_the_clusters(key) && !annotations.contains_key(key) {
+        if is_system_annotation(key) && !annotations.contains_key(key) {
             annotations.insert(key.clone(), value.clone());
         }
     }
-    if let (Some(spec), Some(mut whole)) =
-        (object.data.get_mut("spec"), fixed(id, &live.data["spec"]))
-    {
+    if let (Some(spec), Some(mut whole)) = (
+        object.data.get_mut("spec"),
+        immutable_fields(id, &live.data["spec"]),
+    ) {
         json_patch::merge(&mut whole, spec);
         *spec = whole;
     }
@@ -391,7 +392,7 @@ fn in_place_of(mut object: DynamicObject, id: &ManifestId, live: &DynamicObject)
 }
 
 /// The immutable spec fields that the server has filled in.
-fn fixed(id: &ManifestId, spec: &Value) -> Option<Value> {
+fn immutable_fields(id: &ManifestId, spec: &Value) -> Option<Value> {
     let some = |from: &Value, keys: &[&str]| -> Value {
         let given = keys.iter().filter_map(|key| Some((*key, from.get(key)?)));
         given
@@ -426,39 +427,39 @@ fn fixed(id: &ManifestId, spec: &Value) -> Option<Value> {
 }
 
 /// Whether the cluster's controllers manage an annotation and restore it after its removal.
-fn is_the_clusters(annotation: &str) -> bool {
+fn is_system_annotation(annotation: &str) -> bool {
     let domain = annotation.split_once('/').map_or("", |parts| parts.0);
     annotation == "deployment.kubernetes.io/revision"
         || matches!(domain, "pv.kubernetes.io" | "volume.kubernetes.io")
 }
 
-fn waiting(what: &str) -> Done {
-    Done {
+fn waiting(what: &str) -> ObjectResult {
+    ObjectResult {
         waits_for: Some(what.to_owned()),
-        ..Done::default()
+        ..ObjectResult::default()
     }
 }
 
-fn standing(
+fn assess(
     id: &ManifestId,
     live: &DynamicObject,
     written: Option<Written>,
     work: &Work<'_>,
-) -> Done {
-    let stand = stand(id, live, work.now);
-    let waits_for = (!stand.is_ready).then(|| match stand.message.as_str() {
-        "" => stand.status.as_str().to_owned(),
+) -> ObjectResult {
+    let readiness = readiness(id, live, work.now);
+    let waits_for = (!readiness.is_ready).then(|| match readiness.message.as_str() {
+        "" => readiness.status.as_str().to_owned(),
         message => message.to_owned(),
     });
-    Done {
+    ObjectResult {
         written,
         waits_for,
         uid: live.uid(),
-        stand: Some(stand),
+        readiness: Some(readiness),
     }
 }
 
-fn note(item: &mut InventoryItem, done: &Done, now: jiff::Timestamp) {
+fn update_item(item: &mut InventoryItem, done: &ObjectResult, now: jiff::Timestamp) {
     // A write can change nothing because a webhook reverts it. That needs no status update.
     let is_first = item.phase == Phase::ScheduledForApplication || item.applied_at().is_none();
     let counts = |written: &Written| *written != Written::Same || is_first;
@@ -468,20 +469,20 @@ fn note(item: &mut InventoryItem, done: &Done, now: jiff::Timestamp) {
     if done.uid.is_some() {
         item.uid.clone_from(&done.uid);
     }
-    if let Some(stand) = &done.stand {
-        item.stands(stand.status.as_str(), stand.is_ready);
+    if let Some(readiness) = &done.readiness {
+        item.set_readiness(readiness.status.as_str(), readiness.is_ready);
     }
 }
 
 /// The first error. Permanent errors come before transient ones.
-fn first_of(errors: Vec<Error>) -> Option<Error> {
+fn first_error(errors: Vec<Error>) -> Option<Error> {
     errors
         .into_iter()
-        .min_by_key(|error| (error.passes(), error.to_string()))
+        .min_by_key(|error| (error.is_transient(), error.to_string()))
 }
 
 /// Summarizes the wait reasons. `None` if there are none.
-pub(super) fn said(waits: &BTreeSet<String>) -> Option<String> {
+pub(super) fn summarize_waits(waits: &BTreeSet<String>) -> Option<String> {
     const SHOWN: usize = 5;
     if waits.is_empty() {
         return None;
@@ -516,7 +517,7 @@ mod tests {
                 kind: kind.into(),
                 ..ManifestId::default()
             };
-            let made = in_place_of(object(wanted), &id, &object(live));
+            let made = replacement(object(wanted), &id, &object(live));
             assert_eq!(
                 made.annotations()["pv.kubernetes.io/x"],
                 "new",
@@ -556,9 +557,12 @@ mod tests {
 
     #[test]
     fn what_is_said_is_short_and_sorted() {
-        assert_eq!(said(&BTreeSet::new()), None);
+        assert_eq!(summarize_waits(&BTreeSet::new()), None);
         let many: BTreeSet<String> = (0..7).map(|n| format!("o{n}")).collect();
-        assert_eq!(said(&many).unwrap(), "o0; o1; o2; o3; o4; and 2 more");
+        assert_eq!(
+            summarize_waits(&many).unwrap(),
+            "o0; o1; o2; o3; o4; and 2 more"
+        );
         let lasting = Error::Failed("z".into());
         for passing in [
             Error::retriable("a", None),
@@ -569,7 +573,7 @@ mod tests {
             },
         ] {
             let errors = vec![passing, lasting.clone()];
-            assert_eq!(first_of(errors), Some(lasting.clone()));
+            assert_eq!(first_error(errors), Some(lasting.clone()));
         }
     }
 }

@@ -15,20 +15,20 @@ use windlass_member::decision::{Action, Content, DesiredState, Found, Inside, Re
 use windlass_member::manifest::ManifestId;
 use windlass_member::object::{finalizers, is_going};
 
+use crate::decision::ownership;
 use crate::dependent::{ProvidedType, id_of, is_namespace};
 use crate::digest;
-use crate::engine::apply::said;
+use crate::engine::apply::summarize_waits;
 use crate::engine::{Engine, Work};
 use crate::error::Error;
 use crate::inventory::next_to_go;
-use crate::look::ownership;
-use crate::owner::{Owner, Whose};
+use crate::owner::{OwnedBy, Owner};
 use crate::policy::DeletePolicy;
 use crate::status::{InventoryItem, Phase};
 
 /// The progress of a removal.
 #[derive(Default)]
-pub(crate) struct Left {
+pub(crate) struct Progress {
     /// Something was written.
     pub wrote: bool,
     /// The wait reasons.
@@ -36,13 +36,13 @@ pub(crate) struct Left {
 }
 
 /// The removal state of one object.
-enum Gone {
+enum RemovalState {
     /// It is gone, or no longer ours. `wrote` is true if our write caused that.
-    Yes { wrote: bool },
+    Removed { wrote: bool },
     /// It is terminating.
-    Going { wrote: bool, finalizers: String },
+    Terminating { wrote: bool, finalizers: String },
     /// Somebody else blocks its deletion.
-    Held(String),
+    Blocked(String),
 }
 
 impl Engine {
@@ -56,13 +56,13 @@ impl Engine {
         work: &mut Work<'_>,
         leaving: impl Fn(&InventoryItem) -> bool,
         deletes: impl Fn(DeletePolicy) -> bool,
-    ) -> Result<Left, Error> {
-        let mut left = Left::default();
+    ) -> Result<Progress, Error> {
+        let mut progress = Progress::default();
         if work.inventory.iter().any(&leaving) {
             // The served kinds may have changed since the last discovery.
             self.discovery.invalidate();
         }
-        while left.waits_for.is_empty() {
+        while progress.waits_for.is_empty() {
             let group = next_to_go(&work.inventory, work.managed, &leaving, |item| {
                 deletes(item.delete_policy)
             });
@@ -76,23 +76,24 @@ impl Engine {
                 let deletes = deletes(item.delete_policy);
                 let context = |error: Error| error.context(&id.to_string());
                 match self
-                    .let_go(item, &id, deletes, work)
+                    .remove_one(item, &id, deletes, work)
                     .await
                     .map_err(context)?
                 {
-                    Gone::Yes { wrote } => {
-                        left.wrote |= wrote;
+                    RemovalState::Removed { wrote } => {
+                        progress.wrote |= wrote;
                         self.forget_object(&id);
                         gone.insert(at);
                     }
-                    Gone::Going { wrote, finalizers } => {
-                        left.wrote |= wrote;
+                    RemovalState::Terminating { wrote, finalizers } => {
+                        progress.wrote |= wrote;
                         work.inventory[at].phase = Phase::Deleting;
-                        left.waits_for
+                        progress
+                            .waits_for
                             .insert(format!("{id} is being deleted{finalizers}"));
                     }
-                    Gone::Held(by) => {
-                        left.waits_for.insert(by);
+                    RemovalState::Blocked(by) => {
+                        progress.waits_for.insert(by);
                     }
                 }
             }
@@ -102,25 +103,25 @@ impl Engine {
                 !gone.contains(&(at - 1))
             });
         }
-        Ok(left)
+        Ok(progress)
     }
 
-    async fn let_go(
+    async fn remove_one(
         &self,
         item: &InventoryItem,
         id: &ManifestId,
         deletes: bool,
         work: &Work<'_>,
-    ) -> Result<Gone, Error> {
+    ) -> Result<RemovalState, Error> {
         // Removing a kind also removes its objects.
         let Some(kind) = &self.kind_in_any_version(id).await? else {
-            return Ok(Gone::Yes { wrote: false });
+            return Ok(RemovalState::Removed { wrote: false });
         };
         let Some(live) = self.read(kind, id).await? else {
-            return Ok(Gone::Yes { wrote: false });
+            return Ok(RemovalState::Removed { wrote: false });
         };
         let found = Found::Object {
-            ownership: ownership(&work.owner.whose(&live.metadata), false),
+            ownership: ownership(&work.owner.owned_by(&live.metadata), false),
             is_going: is_going(&live),
         };
         let removal = if deletes {
@@ -134,8 +135,8 @@ impl Engine {
                 Content::Equal
             })
         };
-        let (action, held_by) = match action(Inside::Unknown) {
-            Action::Inspect => match self.held_by(item, id, work).await? {
+        let (action, blocked_by) = match action(Inside::Unknown) {
+            Action::Inspect => match self.blocked_by(item, id, work).await? {
                 Some(by) => (action(Inside::Others), by),
                 None => (action(Inside::Nothing), String::new()),
             },
@@ -149,30 +150,30 @@ impl Engine {
                     self.writer
                         .json_patch_dyn(&kind.resource, namespace, &id.name, &patch);
                 released.await?;
-                Ok(Gone::Yes { wrote: true })
+                Ok(RemovalState::Removed { wrote: true })
             }
-            Action::Wait => Ok(Gone::Going {
+            Action::Wait => Ok(RemovalState::Terminating {
                 wrote: false,
                 finalizers,
             }),
-            Action::Refuse(_) => Ok(Gone::Held(held_by)),
+            Action::Refuse(_) => Ok(RemovalState::Blocked(blocked_by)),
             Action::Delete => {
                 self.delete_live(kind, &live).await?;
-                Ok(Gone::Going {
+                Ok(RemovalState::Terminating {
                     wrote: true,
                     finalizers,
                 })
             }
-            _ => Ok(Gone::Yes { wrote: false }),
+            _ => Ok(RemovalState::Removed { wrote: false }),
         }
     }
 
     /// Discovers the current version of an object's kind. The cluster may no longer serve the applied version.
     async fn kind_in_any_version(&self, id: &ManifestId) -> Result<Option<KnownKind>, Error> {
         let all = self.discovery.all().await?;
-        let is_it =
+        let is_match =
             |kind: &&KnownKind| kind.resource.group == id.group && kind.resource.kind == id.kind;
-        if let Some(found) = all.preferred.iter().find(is_it) {
+        if let Some(found) = all.preferred.iter().find(is_match) {
             return Ok(Some(found.clone()));
         }
         // Either the kind does not exist, or its server does not respond.
@@ -211,13 +212,13 @@ impl Engine {
     }
 
     /// Returns a wait reason if deleting this object would also delete an object that the component does not own.
-    async fn held_by(
+    async fn blocked_by(
         &self,
         item: &InventoryItem,
         id: &ManifestId,
         work: &Work<'_>,
     ) -> Result<Option<String>, Error> {
-        let is_ours = |object: &Metadata| work.owner.whose(&object.metadata) == Whose::Ours;
+        let is_ours = |object: &Metadata| work.owner.owned_by(&object.metadata) == OwnedBy::Ours;
         if is_namespace(id) {
             let foreign =
                 |kind: &str, object: &Metadata| !is_ours(object) && is_somebodys_own(kind, object);
@@ -246,7 +247,7 @@ impl Engine {
         let mut silent = all.silent.iter();
         let is_of = |version: &&GroupVersion| types.iter().any(|kind| kind.group == version.group);
         if let Some(version) = silent.find(is_of) {
-            return Ok(Some(untold(version)));
+            return Ok(Some(usage_unknown(version)));
         }
         for kind in &all.preferred {
             let ApiResource {
@@ -259,7 +260,8 @@ impl Engine {
             let client = self.writer.client().clone();
             let api: Api<DynamicObject> = Api::all_with(client, &kind.resource);
             let is_foreign = |object: &Metadata| {
-                owner.whose(&object.metadata) != Whose::Ours && !is_made_of(types, object)
+                owner.owned_by(&object.metadata) != OwnedBy::Ours
+                    && !is_controlled_by(types, object)
             };
             match first_where(&api, &kind.resource, is_foreign).await {
                 Ok(None) => {}
@@ -272,7 +274,7 @@ impl Engine {
                 // The kind was discovered before its server went down.
                 Err(ApiError::Transient { .. }) if provided.is_of_service() => {
                     let version = GroupVersion::gv(group, &kind.resource.version);
-                    return Ok(Some(untold(&version)));
+                    return Ok(Some(usage_unknown(&version)));
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -285,27 +287,27 @@ impl Engine {
     /// # Errors
     /// See [`Self::remove`].
     pub async fn remove_all(&self, work: &mut Work<'_>) -> Result<Option<String>, Error> {
-        let left = self
+        let progress = self
             .remove(work, |_| true, DeletePolicy::deletes_in_the_end)
             .await?;
-        Ok(said(&left.waits_for))
+        Ok(summarize_waits(&progress.waits_for))
     }
 }
 
 /// Whether an object's controller owner has one of these kinds. The object is then deleted with its owner.
-fn is_made_of(types: &[ProvidedType], object: &Metadata) -> bool {
+fn is_controlled_by(types: &[ProvidedType], object: &Metadata) -> bool {
     object.owner_references().iter().any(|owner| {
         let group = owner
             .api_version
             .split_once('/')
             .map_or("", |parts| parts.0);
-        let is_it = |kind: &ProvidedType| kind.is(group, &owner.kind);
-        owner.controller == Some(true) && types.iter().any(is_it)
+        let is_match = |kind: &ProvidedType| kind.is(group, &owner.kind);
+        owner.controller == Some(true) && types.iter().any(is_match)
     })
 }
 
 /// The message for kinds whose use can't be checked.
-fn untold(version: &GroupVersion) -> String {
+fn usage_unknown(version: &GroupVersion) -> String {
     format!(
         "served by the API {}, whose server does not answer, so their use can't be checked; fix the server, or \
          delete the APIService {}.{}",

@@ -32,7 +32,10 @@ const SHORTEST_LINE: usize = 12;
 /// Replaces a redacted value. It also ends a truncated message.
 const HIDDEN: &str = "…";
 /// Maximum number of references in a spec.
-pub const MOST: usize = 1000;
+pub const MAX_REFERENCES: usize = 1000;
+/// The former name of [`MAX_REFERENCES`].
+#[deprecated(note = "use `MAX_REFERENCES`")]
+pub const MOST: usize = MAX_REFERENCES;
 
 type Strings = BTreeMap<String, String>;
 type Bytes = BTreeMap<String, ByteString>;
@@ -124,9 +127,9 @@ pub async fn load_for(
     referrer: Referrer<'_>,
     is_deleting: bool,
 ) -> Result<Loaded, Error> {
-    if found.len() > MOST {
+    if found.len() > MAX_REFERENCES {
         return Err(Error::Failed(format!(
-            "the spec has {} references; the limit is {MOST}",
+            "the spec has {} references; the limit is {MAX_REFERENCES}",
             found.len()
         )));
     }
@@ -209,7 +212,7 @@ impl Loaded {
                     serde_json::from_value(found.value.clone()).map_err(parse)?;
                 let object = self.config_map_object(&name, namespace)?;
                 let value = data_of(object).and_then(|data| data.get(&*key));
-                let missing = || lacks("ConfigMap", namespace, &name, &key);
+                let missing = || missing_key("ConfigMap", namespace, &name, &key);
                 Digest::of_bytes(value.ok_or_else(missing)?.as_bytes())
             }
             _ => {
@@ -217,7 +220,7 @@ impl Loaded {
                     serde_json::from_value(found.value.clone()).map_err(parse)?;
                 let object = self.secret_object(&name, namespace)?;
                 let value = object.data.as_ref().and_then(|data| data.get(&*key));
-                let missing = || lacks("Secret", namespace, &name, &key);
+                let missing = || missing_key("Secret", namespace, &name, &key);
                 Digest::of_bytes(&value.ok_or_else(missing)?.0)
             }
         };
@@ -225,14 +228,17 @@ impl Loaded {
     }
 
     fn config_map_object(&self, name: &str, namespace: &str) -> Result<&ConfigMap, Error> {
-        let found = self.config_maps.get(name).ok_or_else(|| unseen(name))?;
+        let found = self
+            .config_maps
+            .get(name)
+            .ok_or_else(|| not_in_spec(name))?;
         found
             .as_deref()
             .ok_or_else(|| missing("ConfigMap", namespace, name))
     }
 
     fn secret_object(&self, name: &str, namespace: &str) -> Result<&Secret, Error> {
-        let found = self.secrets.get(name).ok_or_else(|| unseen(name))?;
+        let found = self.secrets.get(name).ok_or_else(|| not_in_spec(name))?;
         found
             .as_deref()
             .ok_or_else(|| missing("Secret", namespace, name))
@@ -271,7 +277,7 @@ impl Loaded {
         let value = data_of(self.config_map_object(name, "")?).and_then(|data| data.get(key));
         value
             .map(String::as_str)
-            .ok_or_else(|| lacks("ConfigMap", "", name, key))
+            .ok_or_else(|| missing_key("ConfigMap", "", name, key))
     }
 
     /// The data of a Secret.
@@ -294,7 +300,7 @@ impl Loaded {
         let value = data.and_then(|data| data.get(key));
         value
             .map(|value| value.0.as_slice())
-            .ok_or_else(|| lacks("Secret", "", name, key))
+            .ok_or_else(|| missing_key("Secret", "", name, key))
     }
 
     /// The content of a custom reference.
@@ -372,7 +378,7 @@ fn place(namespace: &str, name: &str) -> String {
 }
 
 /// The error for a reference that was not found in the spec.
-fn unseen(name: &str) -> Error {
+fn not_in_spec(name: &str) -> Error {
     Error::Failed(format!(
         "the reference to {name} was not found in the spec; the operator's author must put it where the library \
          finds it (see the docs of the module reference)"
@@ -384,7 +390,7 @@ fn missing(kind: &str, namespace: &str, name: &str) -> Error {
     Error::Missing(format!("{kind} {place} does not exist; create it"))
 }
 
-fn lacks(kind: &str, namespace: &str, name: &str, key: &str) -> Error {
+fn missing_key(kind: &str, namespace: &str, name: &str, key: &str) -> Error {
     let place = place(namespace, name);
     Error::Missing(format!("{kind} {place} has no key {key}; add it"))
 }

@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::reference::{NOT_ON_DELETION, REFERENCE};
 
 /// Maximum nesting depth. The API server does not accept deeper objects either.
-const DEEPEST: usize = 512;
+const MAX_DEPTH: usize = 512;
 
 /// A reference and its location.
 #[derive(Clone, Debug, PartialEq)]
@@ -66,19 +66,19 @@ struct Walk {
 /// Why a spec can't be traversed.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Trouble(String);
+struct WalkError(String);
 
-impl serde::ser::Error for Trouble {
+impl serde::ser::Error for WalkError {
     fn custom<T: Display>(message: T) -> Self {
         Self(message.to_string())
     }
 }
 
 impl Walk {
-    fn at<T: Serialize + ?Sized>(&mut self, step: String, value: &T) -> Result<(), Trouble> {
-        if self.path.len() >= DEEPEST {
-            return Err(Trouble(format!(
-                "it is nested deeper than {DEEPEST} levels"
+    fn at<T: Serialize + ?Sized>(&mut self, step: String, value: &T) -> Result<(), WalkError> {
+        if self.path.len() >= MAX_DEPTH {
+            return Err(WalkError(format!(
+                "it is nested deeper than {MAX_DEPTH} levels"
             )));
         }
         self.path.push(step);
@@ -95,7 +95,7 @@ struct Items<'a> {
 }
 
 impl Items<'_> {
-    fn item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    fn item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         let step = self.position.to_string();
         self.position += 1;
         self.walk.at(step, value)
@@ -104,7 +104,7 @@ impl Items<'_> {
 
 impl<'a> Serializer for &'a mut Walk {
     type Ok = ();
-    type Error = Trouble;
+    type Error = WalkError;
     type SerializeSeq = Items<'a>;
     type SerializeTuple = Items<'a>;
     type SerializeTupleStruct = Items<'a>;
@@ -117,7 +117,7 @@ impl<'a> Serializer for &'a mut Walk {
         self,
         name: &'static str,
         value: &T,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), WalkError> {
         if name == REFERENCE {
             self.is_marked = true;
             return value.serialize(self);
@@ -129,7 +129,8 @@ impl<'a> Serializer for &'a mut Walk {
             return result;
         }
         if std::mem::take(&mut self.is_marked) {
-            let value = serde_json::to_value(value).map_err(|error| Trouble(error.to_string()))?;
+            let value =
+                serde_json::to_value(value).map_err(|error| WalkError(error.to_string()))?;
             self.found.push(Found {
                 kind: name,
                 path: self.path.clone(),
@@ -141,7 +142,7 @@ impl<'a> Serializer for &'a mut Walk {
         value.serialize(self)
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Trouble> {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), WalkError> {
         value.serialize(self)
     }
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -150,19 +151,19 @@ impl<'a> Serializer for &'a mut Walk {
         _: u32,
         variant: &'static str,
         value: &T,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), WalkError> {
         self.at(variant.to_owned(), value)
     }
-    fn serialize_seq(self, _: Option<usize>) -> Result<Items<'a>, Trouble> {
+    fn serialize_seq(self, _: Option<usize>) -> Result<Items<'a>, WalkError> {
         Ok(Items {
             walk: self,
             position: 0,
         })
     }
-    fn serialize_tuple(self, _: usize) -> Result<Items<'a>, Trouble> {
+    fn serialize_tuple(self, _: usize) -> Result<Items<'a>, WalkError> {
         self.serialize_seq(None)
     }
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Items<'a>, Trouble> {
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Items<'a>, WalkError> {
         self.serialize_seq(None)
     }
     fn serialize_tuple_variant(
@@ -171,13 +172,13 @@ impl<'a> Serializer for &'a mut Walk {
         _: u32,
         _: &'static str,
         _: usize,
-    ) -> Result<Items<'a>, Trouble> {
+    ) -> Result<Items<'a>, WalkError> {
         self.serialize_seq(None)
     }
-    fn serialize_map(self, _: Option<usize>) -> Result<Self, Trouble> {
+    fn serialize_map(self, _: Option<usize>) -> Result<Self, WalkError> {
         Ok(self)
     }
-    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, Trouble> {
+    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, WalkError> {
         Ok(self)
     }
     fn serialize_struct_variant(
@@ -186,59 +187,59 @@ impl<'a> Serializer for &'a mut Walk {
         _: u32,
         _: &'static str,
         _: usize,
-    ) -> Result<Self, Trouble> {
+    ) -> Result<Self, WalkError> {
         Ok(self)
     }
 
-    fn serialize_bool(self, _: bool) -> Result<(), Trouble> {
+    fn serialize_bool(self, _: bool) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_i8(self, _: i8) -> Result<(), Trouble> {
+    fn serialize_i8(self, _: i8) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_i16(self, _: i16) -> Result<(), Trouble> {
+    fn serialize_i16(self, _: i16) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_i32(self, _: i32) -> Result<(), Trouble> {
+    fn serialize_i32(self, _: i32) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_i64(self, _: i64) -> Result<(), Trouble> {
+    fn serialize_i64(self, _: i64) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_u8(self, _: u8) -> Result<(), Trouble> {
+    fn serialize_u8(self, _: u8) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_u16(self, _: u16) -> Result<(), Trouble> {
+    fn serialize_u16(self, _: u16) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_u32(self, _: u32) -> Result<(), Trouble> {
+    fn serialize_u32(self, _: u32) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_u64(self, _: u64) -> Result<(), Trouble> {
+    fn serialize_u64(self, _: u64) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_f32(self, _: f32) -> Result<(), Trouble> {
+    fn serialize_f32(self, _: f32) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_f64(self, _: f64) -> Result<(), Trouble> {
+    fn serialize_f64(self, _: f64) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_char(self, _: char) -> Result<(), Trouble> {
+    fn serialize_char(self, _: char) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_str(self, _: &str) -> Result<(), Trouble> {
+    fn serialize_str(self, _: &str) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_bytes(self, _: &[u8]) -> Result<(), Trouble> {
+    fn serialize_bytes(self, _: &[u8]) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_none(self) -> Result<(), Trouble> {
+    fn serialize_none(self) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_unit(self) -> Result<(), Trouble> {
+    fn serialize_unit(self) -> Result<(), WalkError> {
         Ok(())
     }
-    fn serialize_unit_struct(self, _: &'static str) -> Result<(), Trouble> {
+    fn serialize_unit_struct(self, _: &'static str) -> Result<(), WalkError> {
         Ok(())
     }
     fn serialize_unit_variant(
@@ -246,101 +247,101 @@ impl<'a> Serializer for &'a mut Walk {
         _: &'static str,
         _: u32,
         _: &'static str,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeSeq for Items<'_> {
     type Ok = ();
-    type Error = Trouble;
-    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    type Error = WalkError;
+    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         self.item(value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeTuple for Items<'_> {
     type Ok = ();
-    type Error = Trouble;
-    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    type Error = WalkError;
+    fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         self.item(value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeTupleStruct for Items<'_> {
     type Ok = ();
-    type Error = Trouble;
-    fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    type Error = WalkError;
+    fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         self.item(value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeTupleVariant for Items<'_> {
     type Ok = ();
-    type Error = Trouble;
-    fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    type Error = WalkError;
+    fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         self.item(value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeMap for &mut Walk {
     type Ok = ();
-    type Error = Trouble;
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Trouble> {
-        let key = serde_json::to_value(key).map_err(|error| Trouble(error.to_string()))?;
+    type Error = WalkError;
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), WalkError> {
+        let key = serde_json::to_value(key).map_err(|error| WalkError(error.to_string()))?;
         self.key = Some(match key {
             Value::String(text) => text,
             other => other.to_string(),
         });
         Ok(())
     }
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Trouble> {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         let key = self.key.take().unwrap_or_default();
         self.at(key, value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeStruct for &mut Walk {
     type Ok = ();
-    type Error = Trouble;
+    type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(
         &mut self,
         name: &'static str,
         value: &T,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), WalkError> {
         self.at(name.to_owned(), value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
 impl SerializeStructVariant for &mut Walk {
     type Ok = ();
-    type Error = Trouble;
+    type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(
         &mut self,
         name: &'static str,
         value: &T,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), WalkError> {
         self.at(name.to_owned(), value)
     }
-    fn end(self) -> Result<(), Trouble> {
+    fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ pub struct Observed<'a> {
     /// Its controller has observed the current generation.
     pub is_observed: bool,
     /// Desired number of Pods.
-    pub asked: i32,
+    pub spec_replicas: i32,
     /// Pods.
     pub replicas: i32,
     /// Pods of the current version.
@@ -32,11 +32,11 @@ pub struct Observed<'a> {
 impl<'a> Observed<'a> {
     /// Reads a Deployment.
     pub fn of(deployment: &'a Deployment) -> Self {
-        let asked = deployment.spec.as_ref().and_then(|spec| spec.replicas);
+        let spec_replicas = deployment.spec.as_ref().and_then(|spec| spec.replicas);
         let paused = deployment.spec.as_ref().and_then(|spec| spec.paused);
         let Some(status) = &deployment.status else {
             return Self {
-                asked: asked.unwrap_or(1),
+                spec_replicas: spec_replicas.unwrap_or(1),
                 is_paused: paused == Some(true),
                 ..Self::default()
             };
@@ -50,7 +50,7 @@ impl<'a> Observed<'a> {
         };
         Self {
             is_observed: status.observed_generation.unwrap_or(0) >= generation,
-            asked: asked.unwrap_or(1),
+            spec_replicas: spec_replicas.unwrap_or(1),
             replicas: status.replicas.unwrap_or(0),
             updated: status.updated_replicas.unwrap_or(0),
             ready: status.ready_replicas.unwrap_or(0),
@@ -66,14 +66,14 @@ impl<'a> Observed<'a> {
 
     /// Whether it is scaled to zero and no Pod serves.
     pub const fn is_at_zero(&self) -> bool {
-        self.is_observed && self.asked == 0 && self.ready == 0 && self.available == 0
+        self.is_observed && self.spec_replicas == 0 && self.ready == 0 && self.available == 0
     }
 
     /// Whether it has the desired number of Pods, and all are updated, ready and available.
     pub const fn is_rolled_out(&self, desired: i32) -> bool {
         self.is_observed
             && self.is_complete
-            && self.asked == desired
+            && self.spec_replicas == desired
             && self.replicas == desired
             && self.updated == desired
             && self.ready == desired

@@ -6,14 +6,19 @@ use serde_json::{Map, Value, json};
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
 use windlass_member::quantity;
 
-use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, Of, Variables};
+use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, Parent, Variables};
 
 /// User and group that the pods run as.
 const USER: i64 = 10_001;
 /// Seconds of grace period in addition to the drain time.
 const GRACE: i32 = 6;
 
-pub fn deployment(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str, deadline: Deadline) -> Value {
+pub fn deployment(
+    parent: &Parent<'_>,
+    spec: &RuntimeSpec,
+    checksum: &str,
+    deadline: Deadline,
+) -> Value {
     json!({
         "replicas": spec.desired_replicas(),
         "revisionHistoryLimit": 3,
@@ -22,19 +27,19 @@ pub fn deployment(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str, deadline: Dea
             "type": "RollingUpdate",
             "rollingUpdate": { "maxUnavailable": 0, "maxSurge": 1 },
         },
-        "selector": { "matchLabels": of.selector() },
+        "selector": { "matchLabels": parent.selector() },
         "template": {
-            "metadata": metadata(of, spec, checksum),
-            "spec": pod(of, spec),
+            "metadata": metadata(parent, spec, checksum),
+            "spec": pod(parent, spec),
         },
     })
 }
 
 /// The user's labels and annotations. The operator's own take precedence.
-fn metadata(of: &Of<'_>, spec: &RuntimeSpec, checksum: &str) -> Value {
+fn metadata(parent: &Parent<'_>, spec: &RuntimeSpec, checksum: &str) -> Value {
     let given = spec.pod_metadata.clone().unwrap_or_default();
     let mut labels = texts(given.labels);
-    labels.extend(of.labels());
+    labels.extend(parent.labels());
     let mut annotations = texts(given.annotations);
     annotations.insert(CONFIG_CHECKSUM.to_owned(), checksum.into());
     json!({ "labels": labels, "annotations": annotations })
@@ -47,9 +52,9 @@ fn texts(given: Option<BTreeMap<String, String>>) -> Map<String, Value> {
         .collect()
 }
 
-fn pod(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
+fn pod(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
     let mut pod = json!({
-        "serviceAccountName": of.name,
+        "serviceAccountName": parent.name,
         "automountServiceAccountToken": false,
         "enableServiceLinks": false,
         "terminationGracePeriodSeconds": spec.drain_seconds() + GRACE,
@@ -61,11 +66,11 @@ fn pod(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
             "seccompProfile": { "type": "RuntimeDefault" },
         },
         "topologySpreadConstraints": [
-            spread(of, "kubernetes.io/hostname"),
-            spread(of, "topology.kubernetes.io/zone"),
+            spread(parent, "kubernetes.io/hostname"),
+            spread(parent, "topology.kubernetes.io/zone"),
         ],
         "volumes": [{ "name": "tmp", "emptyDir": {} }],
-        "containers": [container(of, spec)],
+        "containers": [container(parent, spec)],
     });
     let secrets = spec.image_pull_secrets.iter().flatten();
     let secrets: Vec<Value> = secrets
@@ -106,16 +111,16 @@ fn toleration(given: &Toleration) -> Value {
     toleration
 }
 
-fn spread(of: &Of<'_>, key: &str) -> Value {
+fn spread(parent: &Parent<'_>, key: &str) -> Value {
     json!({
         "topologyKey": key,
         "maxSkew": 1,
         "whenUnsatisfiable": "ScheduleAnyway",
-        "labelSelector": { "matchLabels": of.selector() },
+        "labelSelector": { "matchLabels": parent.selector() },
     })
 }
 
-fn container(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
+fn container(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
     let policy = spec.image.pull_policy.unwrap_or(PullPolicy::IfNotPresent);
     let mut container = json!({
         "name": CONTAINER,
@@ -136,7 +141,7 @@ fn container(of: &Of<'_>, spec: &RuntimeSpec) -> Value {
         "startupProbe": probe("/health/live", 2, 1, 30),
         "livenessProbe": probe("/health/live", 10, 2, 3),
         "readinessProbe": probe("/health/ready", 5, 2, 3),
-        "env": variables(of, spec),
+        "env": variables(parent, spec),
     });
     if let Some(resources) = &spec.resources {
         container["resources"] = amounts(resources);
@@ -181,12 +186,12 @@ fn probe(path: &str, period: i32, timeout: i32, failures: i32) -> Value {
 /// The container's variables. Secret values come first, by reference, so the operator never holds them. The ConfigMap
 /// follows key by key, because `envFrom` would also expose keys that others add. The spec may set Trussium's variables
 /// itself.
-fn variables(of: &Of<'_>, spec: &RuntimeSpec) -> Vec<Value> {
+fn variables(parent: &Parent<'_>, spec: &RuntimeSpec) -> Vec<Value> {
     let variable = |env: &str, name: &str, key: &str| json!({ "name": env, "valueFrom": { "secretKeyRef": { "name": name, "key": key } } });
     let further = spec.provider.secret_refs.as_deref().unwrap_or_default();
     let is_free = |name: &str| further.iter().all(|key| key.env != name);
     let mut names = vec!["RUNTIME_PROVIDER_CREDENTIALS"];
-    names.extend((of.variables == Variables::All).then_some("TRUSSIUM_PROVIDER__API_KEY"));
+    names.extend((parent.variables == Variables::All).then_some("TRUSSIUM_PROVIDER__API_KEY"));
     names.retain(|name| is_free(name));
     let credentials = spec.provider.credentials_secret_ref.iter();
     let credentials = credentials.flat_map(|key| {
@@ -196,10 +201,10 @@ fn variables(of: &Of<'_>, spec: &RuntimeSpec) -> Vec<Value> {
     let secrets = further
         .iter()
         .map(|key| variable(&key.env, &key.name, &key.key));
-    let environment = of.environment(spec);
+    let environment = parent.environment(spec);
     let plain = environment.as_object().into_iter().flatten();
     let plain = plain.filter(|(key, _)| is_free(key)).map(|(key, _)| {
-        json!({ "name": key, "valueFrom": { "configMapKeyRef": { "name": of.name, "key": key } } })
+        json!({ "name": key, "valueFrom": { "configMapKeyRef": { "name": parent.name, "key": key } } })
     });
     credentials.chain(secrets).chain(plain).collect()
 }

@@ -10,7 +10,7 @@ use windlass_member::object::{annotation, is_going};
 
 use crate::dependent::Dependent;
 use crate::digest::{self, ONCE};
-use crate::owner::{Owner, Whose};
+use crate::owner::{OwnedBy, Owner};
 use crate::policy::{AdoptionPolicy, Policies, UpdatePolicy};
 use crate::status::InventoryItem;
 
@@ -64,9 +64,9 @@ pub fn need(
         return Need::Create;
     };
     let policies = &wanted.treatment.policies;
-    let whose = facts.owner.whose(&live.metadata);
+    let owned_by = facts.owner.owned_by(&live.metadata);
     let found = Found::Object {
-        ownership: ownership(&whose, is_known(item, live)),
+        ownership: ownership(&owned_by, is_known(item, live)),
         is_going: is_going(live),
     };
     let policy = DesiredState::Present(policy(policies));
@@ -77,9 +77,9 @@ pub fn need(
         Action::Restore | Action::Reset => Need::Change { put_back: true },
         Action::Refresh => Need::Again,
         Action::Recreate => Need::Delete,
-        Action::Refuse(_) => Need::Refused(match whose {
-            Whose::Others(whose) => format!("it belongs to {whose}"),
-            Whose::Ours | Whose::Nobodys => {
+        Action::Refuse(_) => Need::Refused(match owned_by {
+            OwnedBy::Others(owner) => format!("it belongs to {owner}"),
+            OwnedBy::Ours | OwnedBy::Nobodys => {
                 "it already exists, and the adoption policy doesn't allow taking it over".to_owned()
             }
         }),
@@ -95,20 +95,20 @@ fn is_known(item: &InventoryItem, live: &DynamicObject) -> bool {
 }
 
 /// Converts an object's owner for the decision table. `is_known` means that we applied the object with this UID.
-pub(crate) fn ownership(whose: &Whose, is_known: bool) -> Ownership {
-    match (whose, is_known) {
-        (Whose::Ours, _) => Ownership::Ours,
-        (Whose::Nobodys, true) => Ownership::Unmarked,
-        (Whose::Nobodys, false) => Ownership::Unowned,
-        (Whose::Others(_), true) => Ownership::Taken,
-        (Whose::Others(_), false) => Ownership::Rivals,
+pub(crate) fn ownership(owned_by: &OwnedBy, is_known: bool) -> Ownership {
+    match (owned_by, is_known) {
+        (OwnedBy::Ours, _) => Ownership::Ours,
+        (OwnedBy::Nobodys, true) => Ownership::Unmarked,
+        (OwnedBy::Nobodys, false) => Ownership::Unowned,
+        (OwnedBy::Others(_), true) => Ownership::Taken,
+        (OwnedBy::Others(_), false) => Ownership::Rivals,
     }
 }
 
 /// Whether to recreate an object when the server rejects an update.
-pub(crate) fn is_recreated(wanted: &Dependent, whose: &Whose) -> bool {
+pub(crate) fn is_recreated(wanted: &Dependent, owned_by: &OwnedBy) -> bool {
     let found = Found::Object {
-        ownership: ownership(whose, false),
+        ownership: ownership(owned_by, false),
         is_going: false,
     };
     let policy = DesiredState::Present(policy(&wanted.treatment.policies));

@@ -6,12 +6,15 @@ use crate::status::Reason;
 
 /// The backoff state of one component.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Ladder {
+pub struct Backoff {
     activity: Option<Reason>,
     calls: u32,
 }
 
-impl Ladder {
+/// The former name of [`Backoff`], kept for compatibility.
+pub use self::Backoff as Ladder;
+
+impl Backoff {
     /// Returns the next delay. A different `activity` resets the backoff, and so does `restart`.
     ///
     /// | call | delay | total elapsed |
@@ -43,16 +46,19 @@ mod tests {
 
     #[test]
     fn the_rungs() {
-        let mut ladder = Ladder::default();
+        let mut backoff = Backoff::default();
         let waits: Vec<u128> = (0..60)
-            .map(|_| ladder.next(Reason::Processing, false).as_millis())
+            .map(|_| backoff.next(Reason::Processing, false).as_millis())
             .collect();
         assert_eq!(waits[..6], [50, 100, 200, 400, 800, 1000]);
         for (calls, passed) in [(5, 1_550), (20, 16_550), (50, 76_550), (60, 176_550)] {
             assert_eq!(waits[..calls].iter().sum::<u128>(), passed, "{calls} calls");
         }
-        assert_eq!(ladder.next(Reason::Processing, true).as_millis(), 50);
-        assert_eq!(ladder.next(Reason::DeletionBlocked, false).as_millis(), 50);
-        assert_eq!(ladder.next(Reason::DeletionBlocked, false).as_millis(), 100);
+        assert_eq!(backoff.next(Reason::Processing, true).as_millis(), 50);
+        assert_eq!(backoff.next(Reason::DeletionBlocked, false).as_millis(), 50);
+        assert_eq!(
+            backoff.next(Reason::DeletionBlocked, false).as_millis(),
+            100
+        );
     }
 }

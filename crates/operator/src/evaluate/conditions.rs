@@ -3,13 +3,13 @@
 use windlass_api::conditions::Status::{self, False, True, Unknown};
 
 use super::deployment::Observed;
-use super::{Failure, Pass, Row, Said, View};
+use super::{ConditionDraft, Failure, Pass, Row, View};
 use crate::reasons::{Reason, Type};
 
 /// The conditions of a row, in the order of [`Type`].
-pub fn conditions(row: Row, view: &View<'_>, seen: Observed<'_>) -> Vec<Said> {
-    let why = why(row, view, seen);
-    let say = |type_, (status, reason): (Status, Reason), message: &str| Said {
+pub fn for_row(row: Row, view: &View<'_>, observed: Observed<'_>) -> Vec<ConditionDraft> {
+    let why = why(row, view, observed);
+    let draft = |type_, (status, reason): (Status, Reason), message: &str| ConditionDraft {
         type_,
         status,
         reason,
@@ -18,21 +18,25 @@ pub fn conditions(row: Row, view: &View<'_>, seen: Observed<'_>) -> Vec<Said> {
     let degraded = degraded(row);
     let is_degraded = degraded.0 == True;
     let mut all = vec![
-        say(Type::ConfigurationValid, valid(row), valid_words(row, &why)),
-        say(Type::Progressing, progressing(row), &why),
-        say(
-            Type::Available,
-            available(row, view, seen),
-            &counts(view, seen),
+        draft(
+            Type::ConfigurationValid,
+            valid(row),
+            valid_message(row, &why),
         ),
-        say(Type::Ready, ready(row), &why),
-        say(
+        draft(Type::Progressing, progressing(row), &why),
+        draft(
+            Type::Available,
+            available(row, view, observed),
+            &counts(view, observed),
+        ),
+        draft(Type::Ready, ready(row), &why),
+        draft(
             Type::Degraded,
             degraded,
             if is_degraded { &why } else { "no problems" },
         ),
     ];
-    all.extend(kstatus(row, view.pass).map(|(type_, reason)| say(type_, (True, reason), &why)));
+    all.extend(kstatus(row, view.pass).map(|(type_, reason)| draft(type_, (True, reason), &why)));
     all
 }
 
@@ -56,11 +60,11 @@ const fn progressing(row: Row) -> (Status, Reason) {
     }
 }
 
-fn available(row: Row, view: &View<'_>, seen: Observed<'_>) -> (Status, Reason) {
+fn available(row: Row, view: &View<'_>, observed: Observed<'_>) -> (Status, Reason) {
     match row {
         Row::ToZero => (False, Reason::RuntimeUnavailable),
         _ if view.runtime.spec.desired_replicas() == 0 => (False, Reason::ScaledToZero),
-        _ if seen.available > 0 => (True, Reason::RuntimeAvailable),
+        _ if observed.available > 0 => (True, Reason::RuntimeAvailable),
         _ => (False, Reason::RuntimeUnavailable),
     }
 }
@@ -102,22 +106,22 @@ const fn kstatus(row: Row, pass: &Pass) -> Option<(Type, Reason)> {
     }
 }
 
-fn valid_words(row: Row, why: &str) -> &str {
+fn valid_message(row: Row, why: &str) -> &str {
     match row {
         Row::CheckFailed | Row::SecretMissing => why,
         _ => "all Secrets in the spec exist",
     }
 }
 
-fn counts(view: &View<'_>, seen: Observed<'_>) -> String {
+fn counts(view: &View<'_>, observed: Observed<'_>) -> String {
     match view.runtime.spec.desired_replicas() {
         0 => "the spec asks for no replicas".to_owned(),
-        desired => format!("{} of {desired} replicas are available", seen.available),
+        desired => format!("{} of {desired} replicas are available", observed.available),
     }
 }
 
 /// What happened, and what to do about it.
-fn why(row: Row, view: &View<'_>, seen: Observed<'_>) -> String {
+fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
     let desired = view.runtime.spec.desired_replicas();
     match (row, view.pass) {
         (_, Pass::CheckFailed(why)) => {
@@ -136,30 +140,30 @@ fn why(row: Row, view: &View<'_>, seen: Observed<'_>) -> String {
         (Row::AtZero, _) => "the spec asks for no replicas, and none run".to_owned(),
         (Row::ToZero, _) => format!(
             "the spec asks for no replicas; {} are still ready and {} still available",
-            seen.ready, seen.available
+            observed.ready, observed.available
         ),
         (Row::DeadlineExceeded, _) => format!(
             "its Deployment exceeded its progress deadline, with {} of {desired} replicas ready and {} updated; \
              check its Pods: image, Secret keys, probes, nodes",
-            seen.ready, seen.updated
+            observed.ready, observed.updated
         ),
         (Row::ReplicaFailure, _) => format!(
             "its Deployment can't create Pods: {}",
-            seen.replica_failure.unwrap_or_default()
+            observed.replica_failure.unwrap_or_default()
         ),
         (Row::Unobserved, _) => {
             "its Deployment was changed; waiting for the cluster to process the change".to_owned()
         }
         (Row::RolledOut, _) => format!("all {desired} replicas are ready"),
         (Row::RollingOut | Row::CheckFailed | Row::SecretMissing | Row::ApplyFailed, _) => {
-            let paused = if seen.is_paused {
+            let paused = if observed.is_paused {
                 "; its Deployment is paused: resume it"
             } else {
                 ""
             };
             format!(
                 "{} of {desired} replicas are updated, {} are ready and {} available, {} exist{paused}",
-                seen.updated, seen.ready, seen.available, seen.replicas
+                observed.updated, observed.ready, observed.available, observed.replicas
             )
         }
     }
