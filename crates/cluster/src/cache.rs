@@ -309,9 +309,9 @@ where
         let ListOutcome {
             changes,
             doubtful,
-            news,
+            newly_unreadable,
         } = self.write(|store| store.finish_list(listed, unreadable));
-        news.iter().for_each(|object| self.warn(object));
+        newly_unreadable.iter().for_each(|object| self.warn(object));
         for change in changes {
             (self.inner.on_change)(&Change { initial, ..change });
         }

@@ -266,7 +266,7 @@ impl Delivery {
         }
         if let Some(error) = &outcome.error {
             tracing::debug!(%error, "can't reach the cluster");
-            self.note_trouble(binding, digest, error).await?;
+            self.report_transient_error(binding, digest, error).await?;
             return Ok(Next::Backoff(
                 error.retry_after().or(Some(Duration::from_secs(1))),
             ));
@@ -297,7 +297,7 @@ impl Delivery {
                         report.delivered(manifests, leftovers, stuck);
                     }
                 }
-                report.reported_back(mirror::said(copied.as_ref()));
+                report.reported_back(mirror::copy_result(copied.as_ref()));
             })
             .await?;
         let again = match copied {

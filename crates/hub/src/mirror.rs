@@ -32,7 +32,7 @@ pub type Round = Result<(Option<ReportBackStatus>, Option<Duration>), ApiError>;
 
 /// The result of a round for the binding's status; none if nothing is copied.
 #[must_use]
-pub fn said(round: Option<&Round>) -> report::Copied<'_> {
+pub fn copy_result(round: Option<&Round>) -> report::Copied<'_> {
     match round {
         None => report::Copied::Off,
         Some(Ok((Some(stated), _))) => report::Copied::ReportBackStatus(stated),
@@ -103,7 +103,7 @@ impl ReportBack {
         let own = &placement.namespace;
         let mine = |reported: &Reported| {
             let id = &reported.id;
-            !steers(id) && (own.is_empty() || id.namespace.as_ref() == Some(own))
+            !controls_hub(id) && (own.is_empty() || id.namespace.as_ref() == Some(own))
         };
         let statuses: Vec<Reported> = statuses.into_iter().filter(mine).collect();
         let count = statuses.len();
@@ -275,7 +275,7 @@ fn message(count: usize) -> String {
 }
 
 /// Kinds whose status controls something on the hub itself: its content, what can be created there, or the fleet.
-fn steers(id: &ManifestId) -> bool {
+fn controls_hub(id: &ManifestId) -> bool {
     matches!(
         (id.group.as_str(), id.kind.as_str()),
         (CLUSTER_GROUP | PLACEMENT_GROUP, _)
@@ -315,7 +315,7 @@ mod tests {
                 kind: kind.to_owned(),
                 ..ManifestId::default()
             };
-            assert_eq!(steers(&id), expected, "{group} {kind}");
+            assert_eq!(controls_hub(&id), expected, "{group} {kind}");
         }
     }
 

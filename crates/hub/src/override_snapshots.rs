@@ -56,21 +56,21 @@ impl OverrideActor {
     async fn process<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let overrides = &self.world.overrides;
         let of = K::caches(overrides).0.get(key);
-        let looked = self.look::<K>(key).await;
-        match (&looked, &of) {
+        let result = self.reconcile::<K>(key).await;
+        match (&result, &of) {
             (Err(error), Some(of)) => {
-                if overrides.note_trouble(&**of, error) {
+                if overrides.record_store_failure(&**of, error) {
                     self.world
                         .triggers
                         .stuck(&**of, overrides, &self.world.bindings);
                 }
             }
-            _ => overrides.no_trouble(key),
+            _ => overrides.clear_store_failure(key),
         }
-        looked
+        result
     }
 
-    async fn look<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+    async fn reconcile<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let (overrides, _) = K::caches(&self.world.overrides);
         let found = overrides.get(key);
         // The override exists, but this version of the hub can't read it, so its effect stays.
@@ -91,7 +91,7 @@ impl OverrideActor {
         Ok(match self.due.take(key) {
             None => Next::Event,
             Some(Duration::ZERO) => {
-                self.tell_idle(&*found);
+                self.report_no_effect(&*found);
                 Next::Event
             }
             Some(left) => Next::After(left),
@@ -99,7 +99,7 @@ impl OverrideActor {
     }
 
     /// Reports an override that changes nothing on any cluster.
-    fn tell_idle<K: Cached>(&self, of: &K) {
+    fn report_no_effect<K: Cached>(&self, of: &K) {
         let clusters = self.world.clusters.list();
         let labels = clusters
             .iter()

@@ -65,7 +65,7 @@ use crate::caches::overrides::interest::{Asking, concerned};
 use crate::caches::overrides::newest::{Newest, newest};
 use crate::caches::runs::{overrides_of, run_of};
 use crate::caches::scoped::ScopedCache;
-use crate::caches::works::{binding_of, says_the_same};
+use crate::caches::works::{binding_of, is_equivalent};
 use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::observe::Observer;
 use crate::queues::{Queues, enqueue};
@@ -490,7 +490,7 @@ impl caches::works::Triggers for Triggers {
         let queues = self.queues.clone();
         Arc::new(move |change| {
             if let (Some(old), Some(new)) = (&change.old, &change.new)
-                && says_the_same(old, new)
+                && is_equivalent(old, new)
             {
                 return;
             }

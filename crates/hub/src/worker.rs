@@ -30,6 +30,6 @@ where
         span.record(what, tracing::field::display(key));
         span
     };
-    let looked = |took, failed| actors::looked(what, took, failed);
-    worker::work(queue, span_of, looked, process).await;
+    let reconciled = |took, failed| actors::reconciled(what, took, failed);
+    worker::work(queue, span_of, reconciled, process).await;
 }

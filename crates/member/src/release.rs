@@ -22,10 +22,10 @@ use crate::remove::{Fate, Progress, Removal, RemovalStep};
 
 /// Finalizer on an AppliedWork that is being deleted: its objects must be released first.
 const FINALIZER: &str = "windlass.dev/release";
-/// Time between two looks. Requests that others sent before they saw the deletion arrive within it.
+/// Time between two passes. Requests that others sent before they saw the deletion arrive within it.
 const PAUSE: Duration = Duration::from_millis(300);
-/// Maximum number of looks in a row.
-const LOOKS: usize = 4;
+/// Maximum number of passes in a row.
+const MAX_PASSES: usize = 4;
 /// Maximum number of attempts if a change conflicts with another writer.
 const TRIES: usize = 5;
 
@@ -62,8 +62,8 @@ impl Member {
         let promised = self.promised.lock().clone();
         let mut kept = Kept::default();
         for entry in &promised {
-            match self.trouble_with(entry).await? {
-                Some(trouble) => kept.broken.push(trouble),
+            match self.problem_with(entry).await? {
+                Some(problem) => kept.broken.push(problem),
                 None => kept.number += 1,
             }
         }
@@ -71,7 +71,7 @@ impl Member {
         Ok(kept)
     }
 
-    async fn trouble_with(&self, entry: &AppliedResourceMeta) -> Result<Option<String>, ApiError> {
+    async fn problem_with(&self, entry: &AppliedResourceMeta) -> Result<Option<String>, ApiError> {
         let id = id_of(entry);
         let Some(kind) = self.kind_of(entry, &id).await? else {
             return Ok(Some(format!("{id} was deleted with its kind")));
@@ -102,8 +102,8 @@ impl Member {
         self.hold(&work).await?;
         let mut waits = Vec::new();
         let (mut retry, mut progress) = (None, Progress::Routine);
-        for look in 0..LOOKS {
-            if look > 0 {
+        for pass in 0..MAX_PASSES {
+            if pass > 0 {
                 clock::sleep(PAUSE).await;
             }
             let removed = self

@@ -59,7 +59,7 @@ impl ClusterChange {
     pub fn to(self, policy: Option<&PlacementPolicy>, is_namespaced: bool) -> bool {
         self.to_all
             || self.to_namespaced && is_namespaced
-            || self.to_properties && policy.is_some_and(looks_at_properties)
+            || self.to_properties && policy.is_some_and(uses_properties)
     }
 
     /// Whether no placement must decide again.
@@ -105,7 +105,7 @@ fn namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&String>>)> {
         .filter(|reported| *reported != (false, None))
 }
 
-fn looks_at_properties(policy: &PlacementPolicy) -> bool {
+fn uses_properties(policy: &PlacementPolicy) -> bool {
     let Some(affinity) = policy
         .affinity
         .as_ref()
@@ -113,7 +113,7 @@ fn looks_at_properties(policy: &PlacementPolicy) -> bool {
     else {
         return false;
     };
-    let looks = |term: &ClusterSelectorTerm| {
+    let has_properties = |term: &ClusterSelectorTerm| {
         term.property_selector.is_some() || term.property_sorter.is_some()
     };
     let required = affinity
@@ -125,7 +125,7 @@ fn looks_at_properties(policy: &PlacementPolicy) -> bool {
         .iter()
         .flatten()
         .map(|preferred| &preferred.preference);
-    required.chain(preferred).any(looks)
+    required.chain(preferred).any(has_properties)
 }
 
 #[cfg(test)]

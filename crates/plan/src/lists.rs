@@ -23,7 +23,7 @@ const VALUE: usize = 256;
 /// Differences that are kept per object.
 const DIFFERENCES: usize = 16;
 /// Bytes that are kept of a condition's message if something must be added to it.
-const SAID: usize = 8 * 1024;
+const MAX_MESSAGE_BYTES: usize = 8 * 1024;
 
 /// The lists of a binding.
 pub struct Lists<'a> {
@@ -124,7 +124,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
 #[must_use]
 pub fn and(message: &str, more: &str) -> String {
     let mut message = message.to_owned();
-    cut(&mut message, SAID);
+    cut(&mut message, MAX_MESSAGE_BYTES);
     format!("{message}; {more}")
 }
 

@@ -73,7 +73,7 @@ fn size_of(manifest: &Manifest) -> usize {
 /// Positions by part, from the size and the previous part of each object.
 fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
     let mut parts: Vec<Part> = vec![Part::default()];
-    let mut homeless = Vec::new();
+    let mut unassigned = Vec::new();
     for (at, part) in was.iter().enumerate() {
         match *part {
             Some(part) => {
@@ -82,19 +82,19 @@ fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
                 }
                 parts[part].add(at, sizes[at]);
             }
-            None => homeless.push(at),
+            None => unassigned.push(at),
         }
     }
     for part in &mut parts {
         while let Some(out) = part.too_much(sizes) {
             let at = part.members.remove(out);
             part.size -= sizes[at];
-            homeless.push(at);
+            unassigned.push(at);
         }
     }
-    homeless.sort_unstable();
+    unassigned.sort_unstable();
     let mut here = 0;
-    for at in homeless {
+    for at in unassigned {
         while parts
             .get(here)
             .is_some_and(|part| !part.has_room(sizes[at]))

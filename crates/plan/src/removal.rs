@@ -84,7 +84,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
             RemovalMode::Leave
         });
     }
-    let by_wish = |abandon| {
+    let removed = |abandon| {
         Fate::Removed(if abandon {
             RemovalMode::Abandon
         } else {
@@ -95,18 +95,18 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
     match placement {
         Some(placement) if placement.metadata.deletion_timestamp.is_some() => {
             if is_confirmed(placement) {
-                by_wish(wants_abandon(placement.spec.strategy.as_ref()))
+                removed(wants_abandon(placement.spec.strategy.as_ref()))
             } else {
                 Fate::Undecided
             }
         }
-        Some(_) if given_up => by_wish(false),
+        Some(_) if given_up => removed(false),
         Some(_) => Fate::Kept(Unproven::Selected),
         None => {
             let noted = binding.annotations().get(labels::DELETE_STRATEGY);
             let abandon = noted.is_some_and(|value| value == labels::ABANDON);
             if given_up || abandon {
-                by_wish(abandon)
+                removed(abandon)
             } else {
                 Fate::Kept(Unproven::NoPlacement)
             }

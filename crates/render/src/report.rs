@@ -31,13 +31,17 @@ pub struct ManifestOutcome {
     pub live: Option<Arc<DynamicObject>>,
 }
 
-/// The report.
-pub struct Told<'a> {
+/// The conditions and failed objects to report for a binding.
+pub struct Summary<'a> {
     /// Applied, and also Available if everything is applied.
     pub conditions: Vec<(Stage, Status, BindingReason, String)>,
     /// Objects with problems, sorted.
     pub failed: Vec<Failure<'a>>,
 }
+
+/// The former name of [`Summary`].
+#[deprecated(note = "use `Summary`")]
+pub type Told<'a> = Summary<'a>;
 
 /// An object with a problem.
 pub struct Failure<'a> {
@@ -51,7 +55,7 @@ pub struct Failure<'a> {
 
 /// Summarizes the result. Messages name the first object in order, so that they stay stable.
 #[must_use]
-pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Told<'a> {
+pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
     let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(failure).collect();
     failed.sort_by(|a, b| a.id.cmp(b.id));
     let not_applied: Vec<&Failure<'_>> = failed
@@ -86,7 +90,7 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
         ));
         conditions.push(available(manifests, &failed));
     }
-    Told { conditions, failed }
+    Summary { conditions, failed }
 }
 
 /// Objects that are no longer desired but still exist.
@@ -190,7 +194,7 @@ fn failure(manifest: &ManifestOutcome) -> Option<Failure<'_>> {
     }
 }
 
-impl Told<'_> {
+impl Summary<'_> {
     /// The list for the binding. The times of unchanged entries stay.
     #[must_use]
     pub fn failed_placements(

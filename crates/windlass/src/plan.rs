@@ -15,7 +15,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect};
 use windlass_hub::caches::scoped::api_in;
-use windlass_hub::preview::{self, Preview, Wish};
+use windlass_hub::preview::{self, Preview, Proposal};
 
 use crate::cli::{self, Failure, api_failure};
 use crate::placeable::Placeable;
@@ -95,7 +95,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let made = proposal::make(wanted, existing.as_ref(), &args.set)?;
     let live = preview::read(
         &client,
-        Wish {
+        Proposal {
             placement: made.placement,
             exists: existing.is_some(),
             filter,

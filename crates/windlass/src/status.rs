@@ -145,7 +145,8 @@ pub async fn show(hub: &Client, name: &str) -> Result<(), Failure> {
 pub fn unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> Option<String> {
     let mut entries = placement::entries(placement).iter();
     let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
-    let reported = placement::telling_of(entry).filter(|reported| reported.status != "True")?;
+    let reported =
+        placement::cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
     (entry.observed_resource_index.as_deref() == index).then(|| reported.message.clone())
 }
 
@@ -157,7 +158,7 @@ pub fn is_held_up(placement: &Placement, cluster: &str) -> bool {
     let entries = status.placement_statuses.iter().flatten();
     let mut entries = entries.filter(|entry| entry.cluster_name.as_deref() == Some(cluster));
     entries.any(|entry| {
-        let reported = placement::telling_of(entry);
+        let reported = placement::cluster_summary_condition(entry);
         entry.observed_resource_index == status.observed_resource_index
             && reported
                 .is_some_and(|reported| reported.type_ == "Available" && reported.status == "False")

@@ -40,7 +40,7 @@ pub(super) struct ListOutcome<K> {
     /// or deleted before it. If they exist, the watch will report them.
     pub(super) doubtful: Vec<ObjectKey>,
     /// Objects that can't be read since their latest version.
-    pub(super) news: Vec<Unreadable>,
+    pub(super) newly_unreadable: Vec<Unreadable>,
 }
 
 /// See the module.
@@ -249,7 +249,7 @@ impl<K: Resource> Store<K> {
         let mut keys = HashSet::with_capacity(listed.len());
         let mut newest = None;
         let known = std::mem::take(&mut self.unreadable);
-        let mut news = Vec::new();
+        let mut newly_unreadable = Vec::new();
         for object in unreadable {
             newest = newest.max(version_of(&object.metadata));
             // The last readable state stays if it belongs to the same object.
@@ -260,7 +260,7 @@ impl<K: Resource> Store<K> {
             let version = &object.metadata.resource_version;
             let noted = known.get(&object.key);
             if noted.is_none_or(|noted| noted.metadata.resource_version != *version) {
-                news.push(object.clone());
+                newly_unreadable.push(object.clone());
             }
             self.unreadable.insert(object.key.clone(), object);
         }
@@ -297,7 +297,7 @@ impl<K: Resource> Store<K> {
         ListOutcome {
             changes,
             doubtful,
-            news,
+            newly_unreadable,
         }
     }
 

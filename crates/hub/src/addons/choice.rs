@@ -15,10 +15,10 @@ use super::catalogue;
 use crate::caches::addons::AddonCaches;
 
 /// Reason while the hub searches the repository for a version that the AddonChart omits.
-pub(super) const LOOKED_FOR: &str = "VersionLookedFor";
+pub(super) const VERSION_LOOKUP: &str = "VersionLookedFor";
 
-/// How long the repository may take to be read for this before the status reports something else.
-const LOOKING: SignedDuration = SignedDuration::from_mins(2);
+/// How long that search may take before the status reports another reason.
+const LOOKUP_TIMEOUT: SignedDuration = SignedDuration::from_mins(2);
 
 /// The selected version.
 #[derive(Clone, Debug, PartialEq)]
@@ -64,13 +64,13 @@ fn among(
     let kept = known.version.as_deref().filter(|_| same);
     match (kept, offered) {
         (Some(kept), Ok(offered)) => {
-            let is_news = is_newer(offered, kept)
+            let is_upgrade = is_newer(offered, kept)
                 || offered.version == kept && is_republished(offered, known);
-            Ok(if is_news && follows {
+            Ok(if is_upgrade && follows {
                 fresh(offered)
             } else {
                 Chosen {
-                    held_back: is_news.then(|| offered.version.clone()),
+                    held_back: is_upgrade.then(|| offered.version.clone()),
                     ..stays(kept, versions, known)
                 }
             })
@@ -163,13 +163,13 @@ fn why_not(
         let read = status.and_then(|status| status.last_successful_sync_time.as_ref());
         let was_read = read.is_some_and(|read| read.0 > asked_at);
         let is_read = repository.spec.suspend != Some(true)
-            && clock::now().duration_since(asked_at) < LOOKING;
+            && clock::now().duration_since(asked_at) < LOOKUP_TIMEOUT;
         if is_read && !was_read {
             let message = format!(
                 "Searching the repository for version {}, which the AddonChart does not list.",
                 exact.text
             );
-            return Outcome::Waits(Why::new(LOOKED_FOR, message));
+            return Outcome::Waits(Why::new(VERSION_LOOKUP, message));
         }
     }
     if chart.is_none() {

@@ -19,7 +19,7 @@ use windlass_plan::selection::renders::{content, kind_of};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
-use super::owner::{is_namesake, is_owned_by, owner_of};
+use super::owner::{has_same_name, is_owned_by, owner_of};
 use crate::caches::addons::Meta;
 
 /// Reason while another object has the name of an envelope.
@@ -131,7 +131,7 @@ fn belongs<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     let owners = object.owner_references();
     let is_marked = object.labels().get(labels::ADDON) == Some(&addon.name_any())
         && object.annotations().contains_key(labels::ADDON_RENDER);
-    owners.iter().any(|owner| is_namesake(owner, addon)) || (owners.is_empty() && is_marked)
+    owners.iter().any(|owner| has_same_name(owner, addon)) || (owners.is_empty() && is_marked)
 }
 
 /// The listed envelope, if these objects contain it with the expected content.

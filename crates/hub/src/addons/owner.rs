@@ -25,7 +25,7 @@ pub(super) fn is_owned_by<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
 }
 
 /// Whether an owner is an Addon of the same name: this one or an earlier one.
-pub(super) fn is_namesake(owner: &OwnerReference, addon: &Addon) -> bool {
+pub(super) fn has_same_name(owner: &OwnerReference, addon: &Addon) -> bool {
     let ours = owner_of(addon);
     owner.uid == ours.uid
         || (&owner.api_version, &owner.kind, &owner.name)

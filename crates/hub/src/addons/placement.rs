@@ -17,7 +17,7 @@ use windlass_status::conditions::{find, status};
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
 
-use super::owner::{is_held, is_namesake, is_owned_by, owner_of};
+use super::owner::{has_same_name, is_held, is_owned_by, owner_of};
 use crate::caches::addons::name_of;
 use crate::world::World;
 
@@ -105,7 +105,7 @@ fn is_left_by(placement: &Placement, addon: &Addon) -> bool {
     let mut owners = placement.owner_references().iter();
     placement.labels().get(labels::ADDON) == Some(&addon.name_any())
         && placement.annotations().contains_key(ASKED)
-        && owners.all(|owner| is_namesake(owner, addon))
+        && owners.all(|owner| has_same_name(owner, addon))
 }
 
 fn rejected(why: &str) -> Placed {
@@ -227,12 +227,12 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    told_by(&name, conditions)
+    summarize(&name, conditions)
 }
 
 /// Summarizes the conditions of a placement. The text does not change while clusters finish one after the other. For
 /// the number of clusters, see the placement.
-fn told_by(name: &str, conditions: &[Condition]) -> Placed {
+fn summarize(name: &str, conditions: &[Condition]) -> Placed {
     let stage = |condition: &Condition| {
         let type_ = condition
             .type_

@@ -30,8 +30,8 @@ use super::{envelopes, jitter, placement, rendering};
 use crate::caches::addons::name_of;
 use crate::worker::{Next, work};
 
-/// See [`untold`].
-const UNTOLD: Duration = Duration::from_secs(20);
+/// See [`poll_interval`].
+const POLL_INTERVAL: Duration = Duration::from_secs(20);
 /// The same for attempts that cost more.
 const LATER: Duration = Duration::from_mins(5);
 
@@ -48,13 +48,13 @@ impl AddonActor {
 
     async fn process(&self, name: &str) -> Result<Next, ApiError> {
         let began = clock::monotonic();
-        let next = self.look(name, began).await;
+        let next = self.reconcile(name, began).await;
         // It has changed or can't be reconciled now, so others go first.
         self.slots.leave_unless_asked(name, began);
         next
     }
 
-    async fn look(&self, name: &str, began: Instant) -> Result<Next, ApiError> {
+    async fn reconcile(&self, name: &str, began: Instant) -> Result<Next, ApiError> {
         let found = self.world.addons.addons.get(&ObjectKey::cluster(name));
         let addon = match found {
             Some(addon) if addon.metadata.deletion_timestamp.is_none() => self.hold(addon).await?,
@@ -87,7 +87,11 @@ impl AddonActor {
         let (status, again) = decide(&live, &known, &outcome);
         self.write(&live, &status).await?;
         let again = again.map(passed);
-        let again = again.into_iter().chain(later).chain(untold(&outcome)).min();
+        let again = again
+            .into_iter()
+            .chain(later)
+            .chain(poll_interval(&outcome))
+            .min();
         Ok(again.map_or(Next::Event, Next::After))
     }
 
@@ -171,19 +175,20 @@ impl AddonActor {
             Ok(version) => version,
             Err(error) => return Ok(Err(failed(&error))),
         };
-        let wish = match self.wish(live, known, chosen).await? {
-            Ok(wish) => wish,
+        let render_input = match self.render_input(live, known, chosen).await? {
+            Ok(render_input) => render_input,
             Err(outcome) => return Ok(Err(outcome)),
         };
-        let digest = wish.request.digest(&helm);
+        let digest = render_input.request.digest(&helm);
         let listed = known.envelopes.clone().unwrap_or_default();
-        if is_told(known, digest)
+        if is_in_status(known, digest)
             && !self.has_learned(known).await?
             && self.holds(live, known, &listed).await?
         {
             return Ok(Ok(()));
         }
-        self.renew(live, known, chosen, wish, (&helm, digest)).await
+        self.renew(live, known, chosen, render_input, (&helm, digest))
+            .await
     }
 
     /// Whether the hub now knows the scope of a kind that it had to assume before.
@@ -199,19 +204,19 @@ impl AddonActor {
     }
 
     /// What to render, with the archive if only the archive identifies the chart.
-    async fn wish(
+    async fn render_input(
         &self,
         addon: &Addon,
         known: &AddonStatus,
         chosen: &Chosen,
-    ) -> Result<Result<Wish, Outcome>, ApiError> {
+    ) -> Result<Result<RenderInput, Outcome>, ApiError> {
         if let Some(request) = rendering::input(addon, known, chosen) {
-            return Ok(Ok(Wish {
+            return Ok(Ok(RenderInput {
                 request,
                 archive: None,
             }));
         }
-        Ok(self.archive(addon, chosen).await?.map(|held| Wish {
+        Ok(self.archive(addon, chosen).await?.map(|held| RenderInput {
             request: rendering::request(addon, held.archive.digest.to_string()),
             archive: Some(held),
         }))
@@ -234,10 +239,13 @@ impl AddonActor {
         live: &mut Arc<Addon>,
         known: &mut AddonStatus,
         chosen: &Chosen,
-        wish: Wish,
+        render_input: RenderInput,
         (helm, digest): (&str, Digest),
     ) -> Result<Result<(), Outcome>, ApiError> {
-        let made = match self.make(live, chosen, wish.archive, helm, digest).await? {
+        let made = match self
+            .make(live, chosen, render_input.archive, helm, digest)
+            .await?
+        {
             Ok(made) => made,
             Err(outcome) => return Ok(Err(outcome)),
         };
@@ -399,7 +407,7 @@ impl AddonActor {
 }
 
 /// Whether the status contains that render.
-fn is_told(known: &AddonStatus, digest: Digest) -> bool {
+fn is_in_status(known: &AddonStatus, digest: Digest) -> bool {
     let reported = known.render_digest.as_deref();
     reported.is_some_and(|reported| digest.is(reported))
 }
@@ -410,25 +418,25 @@ fn serves(addon: &Addon, known: &AddonStatus) -> bool {
         return false;
     };
     known.chosen_for.as_ref() == Some(&addon.spec.chart)
-        && is_told(known, rendering::request(addon, chart.clone()).digest(helm))
+        && is_in_status(known, rendering::request(addon, chart.clone()).digest(helm))
 }
 
 /// The input for Helm.
-struct Wish {
+struct RenderInput {
     request: RenderRequest,
     archive: Option<Held>,
 }
 
 /// How soon to check things again that the hub does not watch: objects of others, Helm, a repository, an admission
 /// policy.
-fn untold(outcome: &Outcome) -> Option<Duration> {
+fn poll_interval(outcome: &Outcome) -> Option<Duration> {
     match outcome {
         Outcome::Refused(why)
             if why.reason == envelopes::CONFLICT || RenderFault::is_of_helm(why.reason) =>
         {
-            Some(UNTOLD)
+            Some(POLL_INTERVAL)
         }
-        Outcome::Waits(why) if why.reason == choice::LOOKED_FOR => Some(UNTOLD),
+        Outcome::Waits(why) if why.reason == choice::VERSION_LOOKUP => Some(POLL_INTERVAL),
         Outcome::Refused(_) | Outcome::Rendered(Placed::Refused(_) | Placed::Failed(_)) => {
             Some(LATER)
         }

@@ -100,11 +100,11 @@ impl AddonActor {
             );
             return waits("RepositoryNotFound", message);
         };
-        let look = source::of(&self.world.addons, &self.writer, &repository).await?;
-        let source: Source = match look {
+        let lookup = source::of(&self.world.addons, &self.writer, &repository).await?;
+        let source: Source = match lookup {
             Ok(found) => found.source,
-            Err(trouble) => {
-                let message = format!("AddonRepository {name}: {}", trouble.message());
+            Err(problem) => {
+                let message = format!("AddonRepository {name}: {}", problem.message());
                 return waits("RepositoryNotReady", message);
             }
         };
@@ -145,7 +145,7 @@ impl AddonActor {
         };
         Ok(Ok(Held {
             archive,
-            _turn: slot,
+            _slot: slot,
         }))
     }
 }
@@ -153,7 +153,7 @@ impl AddonActor {
 /// An archive in memory, with the slot that allows that.
 pub(super) struct Held {
     pub archive: Archive,
-    _turn: Slot,
+    _slot: Slot,
 }
 
 /// Renders twice, and packs the result.

@@ -20,7 +20,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer, clock, testing};
 use windlass_status::Digest;
 
-use super::source::{self, Trouble};
+use super::source::{self, SourceError};
 use super::{catalogue, jitter};
 use crate::worker::{Next, work};
 use crate::world::World;
@@ -74,14 +74,15 @@ impl RepositoryActor {
             caches.wanted().gone(name);
             return Ok(Next::Event);
         };
-        let (source, config, credentials) =
-            match source::of(caches, &self.writer, &repository).await? {
-                Ok(found) => (Some(found.source), None, found.credentials),
-                Err(Trouble::Config(fault, message)) => {
-                    (None, Some((fault, message)), Credentials::None)
-                }
-                Err(Trouble::Credentials(message)) => (None, None, Credentials::NotReady(message)),
-            };
+        let (source, config, credentials) = match source::of(caches, &self.writer, &repository)
+            .await?
+        {
+            Ok(found) => (Some(found.source), None, found.credentials),
+            Err(SourceError::Config(fault, message)) => {
+                (None, Some((fault, message)), Credentials::None)
+            }
+            Err(SourceError::Credentials(message)) => (None, None, Credentials::NotReady(message)),
+        };
         let current = repository.status.clone().unwrap_or_default();
         let request = repository.annotations().get(labels::SYNC_REQUESTED_AT);
         let mut inputs = Inputs {
@@ -100,8 +101,8 @@ impl RepositoryActor {
         };
         // After a failure, the next read is at its normal time, and complete.
         let fails = current.consecutive_fetch_failures.unwrap_or_default() > 0;
-        let wish = caches.wanted().wish(name);
-        let wanted = !inputs.suspended && !fails && wish.is_some();
+        let pending_read = caches.wanted().pending_read(name);
+        let wanted = !inputs.suspended && !fails && pending_read.is_some();
         let forced =
             request.is_some_and(|at| current.last_handled_sync_request.as_ref() != Some(at));
         if let Some(source) = source.filter(|_| wanted || inputs.should_attempt()) {
@@ -114,8 +115,8 @@ impl RepositoryActor {
         } = evaluate(&inputs);
         self.write(&repository, &status).await?;
         // Not earlier: otherwise a failure that was not recorded would cancel the request.
-        if let Some(wish) = wish.filter(|_| inputs.attempt != Attempt::None) {
-            caches.wanted().met(name, wish);
+        if let Some(pending_read) = pending_read.filter(|_| inputs.attempt != Attempt::None) {
+            caches.wanted().complete_read(name, pending_read);
         }
         Ok(match requeue_after {
             Some(delay) => Next::After(delay.unsigned_abs()),

@@ -20,14 +20,14 @@ pub(super) struct Found {
 }
 
 /// Why there is no source.
-pub(super) enum Trouble {
+pub(super) enum SourceError {
     /// The spec is not usable.
     Config(Fault, String),
     /// A Secret is missing or contains nothing usable.
     Credentials(String),
 }
 
-impl Trouble {
+impl SourceError {
     /// The message for people.
     pub(super) fn message(&self) -> &str {
         match self {
@@ -42,7 +42,7 @@ pub(super) async fn of(
     caches: &AddonCaches,
     writer: &Writer,
     repository: &AddonRepository,
-) -> Result<Result<Found, Trouble>, ApiError> {
+) -> Result<Result<Found, SourceError>, ApiError> {
     let spec = &repository.spec;
     let references = [&spec.secret_ref, &spec.cert_secret_ref];
     let mut found = [None, None];
@@ -56,7 +56,7 @@ pub(super) async fn of(
                 *found = Some(content.data);
                 digests.push(content.digest);
             }
-            Err(why) => return Ok(Err(Trouble::Credentials(why))),
+            Err(why) => return Ok(Err(SourceError::Credentials(why))),
         }
     }
     let [credentials, certificates] = &found;
@@ -76,8 +76,8 @@ pub(super) async fn of(
             Err(failure) => {
                 let message = failure.to_string();
                 Err(match failure.fault() {
-                    Some(Fault::InvalidCredentials) | None => Trouble::Credentials(message),
-                    Some(fault) => Trouble::Config(fault, message),
+                    Some(Fault::InvalidCredentials) | None => SourceError::Credentials(message),
+                    Some(fault) => SourceError::Config(fault, message),
                 })
             }
         },

@@ -266,8 +266,8 @@ pub struct Wanted {
 
 #[derive(Default)]
 struct WantedState {
-    repositories: BTreeMap<String, Wish>,
-    last: Wish,
+    repositories: BTreeMap<String, ReadRequest>,
+    last: ReadRequest,
     /// AddonCharts that the hub itself deletes.
     pruned: BTreeSet<String>,
     /// The requests of Addons and their times, by Addon, so that none is made twice.
@@ -276,11 +276,11 @@ struct WantedState {
 
 /// Distinguishes a request from one that arrives while the repository is being read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Wish(u64);
+pub(crate) struct ReadRequest(u64);
 
 impl WantedState {
-    fn wish(&mut self, repository: &str) {
-        self.last = Wish(self.last.0.wrapping_add(1));
+    fn request_read(&mut self, repository: &str) {
+        self.last = ReadRequest(self.last.0.wrapping_add(1));
         self.repositories.insert(repository.to_owned(), self.last);
     }
 }
@@ -303,7 +303,7 @@ impl Wanted {
         }
         let now = clock::now();
         state.asked.insert(addon.to_owned(), (words, now));
-        state.wish(repository);
+        state.request_read(repository);
         drop(state);
         self.queue.add(repository.to_owned());
         now
@@ -315,14 +315,14 @@ impl Wanted {
     }
 
     /// The last request to read the repository, unless it was fulfilled.
-    pub(crate) fn wish(&self, repository: &str) -> Option<Wish> {
+    pub(crate) fn pending_read(&self, repository: &str) -> Option<ReadRequest> {
         self.lock().repositories.get(repository).copied()
     }
 
     /// A read has finished that started after that request, and the status contains its result.
-    pub(crate) fn met(&self, repository: &str, wish: Wish) {
+    pub(crate) fn complete_read(&self, repository: &str, request: ReadRequest) {
         let mut state = self.lock();
-        if state.repositories.get(repository) == Some(&wish) {
+        if state.repositories.get(repository) == Some(&request) {
             state.repositories.remove(repository);
         }
     }
@@ -348,7 +348,7 @@ impl Wanted {
         if state.pruned.remove(chart) {
             return;
         }
-        state.wish(repository);
+        state.request_read(repository);
         drop(state);
         self.queue.add(repository.to_owned());
     }
@@ -383,24 +383,34 @@ mod tests {
     fn a_wish_stands_until_it_is_met() {
         let queue = Queue::new();
         let wanted = Wanted::new(queue.clone());
-        assert_eq!(wanted.wish("charts"), None);
+        assert_eq!(wanted.pending_read("charts"), None);
         wanted.ask("charts", "web", "1.0.0".to_owned());
-        let first = wanted.wish("charts").expect("asked for");
+        let first = wanted.pending_read("charts").expect("asked for");
         assert_eq!(queue.len(), 1, "the repository is looked at");
-        assert_eq!(wanted.wish("charts"), Some(first), "looking meets nothing");
+        assert_eq!(
+            wanted.pending_read("charts"),
+            Some(first),
+            "looking meets nothing"
+        );
         wanted.chart_gone("charts.web", "charts");
-        wanted.met("charts", first);
-        let second = wanted.wish("charts").expect("it came while that was read");
+        wanted.complete_read("charts", first);
+        let second = wanted
+            .pending_read("charts")
+            .expect("it came while that was read");
         assert_ne!(first, second);
         wanted.ask("charts", "web", "1.0.0".to_owned());
-        assert_eq!(wanted.wish("charts"), Some(second), "the same words");
-        wanted.met("charts", second);
-        assert_eq!(wanted.wish("charts"), None);
+        assert_eq!(
+            wanted.pending_read("charts"),
+            Some(second),
+            "the same words"
+        );
+        wanted.complete_read("charts", second);
+        assert_eq!(wanted.pending_read("charts"), None);
         wanted.pruning("charts.web");
         wanted.chart_gone("charts.web", "charts");
-        assert_eq!(wanted.wish("charts"), None, "that was the hub");
+        assert_eq!(wanted.pending_read("charts"), None, "that was the hub");
         wanted.ask("charts", "api", "1.0.0".to_owned());
         wanted.gone("charts");
-        assert_eq!(wanted.wish("charts"), None);
+        assert_eq!(wanted.pending_read("charts"), None);
     }
 }

@@ -169,7 +169,7 @@ fn owner(member_namespace: &str, placement: &ObjectKey) -> String {
 }
 
 /// A change is irrelevant if the agent only adds its finalizer.
-pub(crate) fn says_the_same(old: &WorkMeta, new: &WorkMeta) -> bool {
+pub(crate) fn is_equivalent(old: &WorkMeta, new: &WorkMeta) -> bool {
     old.status == new.status
         && old.metadata.generation == new.metadata.generation
         && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp

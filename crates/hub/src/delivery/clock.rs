@@ -3,8 +3,8 @@
 use std::time::Duration;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::clock::Terms;
+use windlass_plan::binding_status::clock::after_transient_error;
 use windlass_plan::binding_status::clock::timeout_of;
-use windlass_plan::binding_status::clock::trouble;
 
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
@@ -36,14 +36,14 @@ impl Delivery {
 
     /// A delivery failed for a temporary reason. The hub learned nothing about the objects, so their last known state
     /// stays. But the timeout still applies to a cluster that answers and makes no progress.
-    pub(super) async fn note_trouble(
+    pub(super) async fn report_transient_error(
         &self,
         binding: &Binding,
         digest: Digest,
         error: &ApiError,
     ) -> Result<(), ApiError> {
         let terms = self.terms(binding);
-        match trouble(binding, digest, error.message(), &terms) {
+        match after_transient_error(binding, digest, error.message(), &terms) {
             Some(status) => {
                 let is_known = has_timed_out(&status);
                 self.put(binding, status, is_known).await
@@ -79,7 +79,8 @@ impl Delivery {
             // A little longer, so that the time has passed by then.
             Wake::At(at) => Some(at.duration_since(now).unsigned_abs() + Duration::from_millis(10)),
             Wake::WhenHeard => {
-                self.members.doubt(&binding.spec.target_cluster);
+                self.members
+                    .requeue_on_contact(&binding.spec.target_cluster);
                 None
             }
         }

@@ -94,9 +94,9 @@ impl Delivery {
         digest: Digest,
         kept: &Kept,
     ) -> Result<Next, ApiError> {
-        let is_news = kept_record(binding) != Some(&*kept.record);
+        let is_new = kept_record(binding) != Some(&*kept.record);
         let message = explain(binding, &content.placement, kept);
-        if is_news {
+        if is_new {
             self.world
                 .observer
                 .kept(binding, reason_of(kept.why), &message);

@@ -99,7 +99,7 @@ impl Delivery {
             now: if is_push { Mode::Push } else { Mode::Pull },
             to: self.changes_to(binding),
             purge: leaving.map(|leaving| is_purged(&leaving)),
-            is_leaving: self.members.is_told_to_leave(cluster),
+            is_leaving: self.members.is_leave_requested(cluster),
             is_gone: self.members.agent_is_gone(cluster),
             has_works: !self.world.pull.works_of(cluster, &placement).is_empty(),
             has_credentials: self.members.has_credentials(cluster),

@@ -73,7 +73,7 @@ impl Delivery {
                 let late = self
                     .write_status(binding, About::Given(digest, content), |report| {
                         report.reading(reading, &refused(manifests));
-                        report.reported_back(mirror::said(copied.as_ref()));
+                        report.reported_back(mirror::copy_result(copied.as_ref()));
                     })
                     .await?;
                 let next = match copied {
@@ -138,7 +138,7 @@ impl Delivery {
 /// What a working agent still has to do.
 fn agent_works(cluster: &str, works: &[String]) -> String {
     match works {
-        [] => format!("waiting for the agent of cluster {cluster} to let go"),
+        [] => format!("waiting for the agent of cluster {cluster} to release the resources"),
         [work] => format!("removing; waiting for Work {work} of cluster {cluster} to be gone"),
         [first, rest @ ..] => format!(
             "removing; waiting for Work {first} and {} more of cluster {cluster} to be gone",

@@ -75,7 +75,7 @@ impl Members {
 
     /// Reads which hub manages a cluster that answers. This is only for the cluster's status, because deliveries
     /// check it themselves.
-    pub(super) async fn look_at_claim(&self, name: &str, connection: &Connection) {
+    pub(super) async fn check_claim(&self, name: &str, connection: &Connection) {
         let Some(hub) = self.hub_of(name) else { return };
         connection.member.act_for(hub);
         let elsewhere = match connection.member.elsewhere().await {
@@ -89,9 +89,9 @@ impl Members {
         self.claimed
             .with_label_values(&[name])
             .set(i64::from(elsewhere.is_none()));
-        let is_news = elsewhere.is_some();
+        let is_claimed_elsewhere = elsewhere.is_some();
         let before = self.elsewhere.insert(name.to_owned(), elsewhere.clone());
-        if before.map_or(is_news, |before| before != elsewhere) {
+        if before.map_or(is_claimed_elsewhere, |before| before != elsewhere) {
             self.wake(name);
         }
     }

@@ -115,7 +115,7 @@ impl Members {
             state: Arc::new(Mutex::new(previous.unwrap_or_else(|| Liveness {
                 known_since: KnownSince::now(),
                 answered: None,
-                trouble: "it has not answered yet".to_owned(),
+                problem: "it has not answered yet".to_owned(),
                 unauthorized: false,
                 version: None,
                 healthy: None,

@@ -39,8 +39,8 @@ impl Members {
 
     /// Delivery needs to know whether a cluster is still alive. Its bindings are reconciled again when the cluster
     /// answers or its agent reports.
-    pub(crate) fn doubt(&self, cluster: &str) {
-        self.doubted.insert(cluster.to_owned());
+    pub(crate) fn requeue_on_contact(&self, cluster: &str) {
+        self.awaiting_contact.insert(cluster.to_owned());
         if self.connections.contains_key(cluster) {
             // This triggers a probe.
             self.world.queues.clusters.add(cluster.to_owned());
@@ -62,7 +62,7 @@ impl Members {
             return;
         };
         let known = self.contacts.insert(name.to_owned(), now);
-        if known.is_none_or(|known| known < now) && self.doubted.remove(name).is_some() {
+        if known.is_none_or(|known| known < now) && self.awaiting_contact.remove(name).is_some() {
             self.world.triggers.overdue(name, &self.world.bindings);
         }
         if ends_silence(before, now) {

@@ -48,11 +48,11 @@ impl Members {
     ) -> Facts {
         let heartbeat_every = self.heartbeat_every(cluster);
         let Some(connection) = connection else {
-            let trouble = invalid.clone().unwrap_or_default();
+            let problem = invalid.clone().unwrap_or_default();
             return Facts {
                 healthy: Some(false),
-                credentials: Credentials::Invalid(trouble.clone()),
-                trouble,
+                credentials: Credentials::Invalid(problem.clone()),
+                problem,
                 last_contact: None,
                 endpoint: None,
                 collection: Collection::Pending,
@@ -82,10 +82,10 @@ impl Members {
         };
         Facts {
             healthy: state.healthy,
-            trouble: format!(
+            problem: format!(
                 "The cluster has stopped answering: {}{}",
-                state.trouble,
-                next_step(&state.trouble, &cluster.name_any())
+                state.problem,
+                next_step(&state.problem, &cluster.name_any())
             ),
             last_contact: state.answered.map(|(_, at)| at),
             credentials,
@@ -108,8 +108,8 @@ impl Members {
 }
 
 /// What a user can do if a cluster can't be reached, if anything is known.
-fn next_step(trouble: &str, cluster: &str) -> String {
-    if trouble.contains("invalid peer certificate") {
+fn next_step(problem: &str, cluster: &str) -> String {
+    if problem.contains("invalid peer certificate") {
         return format!(
             "; if the cluster has a new certificate authority, run windlass join {cluster} again"
         );

@@ -14,7 +14,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::install::Rights;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::waiting::trouble;
+use windlass_plan::placement::waiting::wait_reason;
 use windlass_plan::works::names as works;
 use windlass_render::parent::{Parent, Rival};
 
@@ -24,9 +24,9 @@ use crate::caches::BY_CLUSTER;
 use crate::worker::Next;
 
 /// How long the hub tries to remove its own rights from a leaving cluster.
-const GOODBYE_LIMIT: Duration = Duration::from_secs(10);
-/// How often it tries.
-const GOODBYE_PERIOD: Duration = Duration::from_millis(500);
+const REVOKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time between two attempts.
+const REVOKE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of placements in a message.
 const NAMED: usize = 10;
@@ -82,27 +82,27 @@ impl Members {
         if !self.find_out_who_asked(cluster).await? {
             return self.let_go_with_kind(cluster).await;
         }
-        let trouble = self.reach(&name).await;
+        let problem = self.reach(&name).await;
         let bindings = self.world.bindings.by_index(BY_CLUSTER, &name);
         if !bindings.is_empty() {
-            return self.release(cluster, &bindings, trouble).await;
+            return self.release(cluster, &bindings, problem).await;
         }
         // The namespace of an agent, if the cluster was about to change its delivery mode.
         self.clear_namespace(&names::member_namespace(&name))
             .await?;
-        self.say_goodbye(cluster, trouble).await
+        self.finish_leave(cluster, problem).await
     }
 
-    /// Removes the hub's own rights from the cluster, then releases the MemberCluster. `trouble`: why the cluster
+    /// Removes the hub's own rights from the cluster, then releases the MemberCluster. `problem`: why the cluster
     /// can't be reached.
-    pub(super) async fn say_goodbye(
+    pub(super) async fn finish_leave(
         &self,
         cluster: &MemberCluster,
-        trouble: Option<String>,
+        problem: Option<String>,
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         let mut cluster = cluster.clone();
-        if trouble.is_none() && asked(&cluster).is_none() {
+        if problem.is_none() && asked(&cluster).is_none() {
             let (live, elsewhere) = self.take_stock(&cluster).await?;
             cluster = live;
             if let Some(elsewhere) = elsewhere {
@@ -110,19 +110,23 @@ impl Members {
                     "Left; nothing was changed on the cluster: {}",
                     elsewhere.message
                 );
-                let live = self.say(&cluster, Leaving::Left, &message).await?;
+                let live = self
+                    .report_leaving(&cluster, Leaving::Left, &message)
+                    .await?;
                 return self.let_go(&live).await;
             }
         }
-        let cluster = self.ask_back(&cluster, trouble.as_deref()).await?;
-        let revoked = self.remove_rights(&name, trouble, After::Leaves).await;
+        let cluster = self.ask_back(&cluster, problem.as_deref()).await?;
+        let revoked = self.remove_rights(&name, problem, After::Leaves).await;
         let cluster = self.note_refusal(&cluster).await?;
         match revoked {
             Revoked::Gone => self.let_go(&cluster).await,
-            Revoked::Going(_) => Ok(Next::After(GOODBYE_PERIOD)),
-            Revoked::Stays(trouble) => {
-                let message = format!("Left; {}", rights_stay(&trouble));
-                let live = self.say(&cluster, Leaving::LeftBehind, &message).await?;
+            Revoked::Going(_) => Ok(Next::After(REVOKE_INTERVAL)),
+            Revoked::Stays(problem) => {
+                let message = format!("Left; {}", rights_stay(&problem));
+                let live = self
+                    .report_leaving(&cluster, Leaving::LeftBehind, &message)
+                    .await?;
                 self.let_go(&live).await
             }
         }
@@ -134,7 +138,7 @@ impl Members {
     pub(super) async fn ask_back(
         &self,
         cluster: &MemberCluster,
-        trouble: Option<&str>,
+        problem: Option<&str>,
     ) -> Result<MemberCluster, ApiError> {
         self.revocations
             .entry(cluster.name_any())
@@ -145,7 +149,7 @@ impl Members {
                 agreed: asked(cluster) == Some(ASKED),
                 refused: false,
             });
-        if trouble.is_some() || asked(cluster).is_some() {
+        if problem.is_some() || asked(cluster).is_some() {
             return Ok(cluster.clone());
         }
         self.mark_rights(cluster, ASKED).await
@@ -184,8 +188,8 @@ impl Members {
     /// Connects to the cluster and returns the error, if there is one. Removal needs the member engine even after a
     /// restart.
     pub(super) async fn reach(&self, name: &str) -> Option<String> {
-        if let Err(trouble) = self.connect(name).await {
-            return Some(trouble);
+        if let Err(problem) = self.connect(name).await {
+            return Some(problem);
         }
         let connection = self.connections.get(name).map(|c| c.clone())?;
         self.probe(name, &connection).await
@@ -196,10 +200,10 @@ impl Members {
         &self,
         cluster: &MemberCluster,
         bindings: &[Arc<Binding>],
-        trouble: Option<String>,
+        problem: Option<String>,
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        if self.is_lost(cluster, trouble.is_some()) {
+        if self.is_lost(cluster, problem.is_some()) {
             // The message comes first: after it, delivery releases the bindings, and there would be less to list.
             if !self.has_given_up(&name) {
                 self.give_up(cluster, "Leaving without the cluster", bindings)
@@ -207,17 +211,18 @@ impl Members {
             }
             self.world.triggers.leaving(&name, &self.world.bindings);
         } else {
-            let message = match trouble {
+            let message = match problem {
                 None => format!(
                     "Leaving: releasing the resources of {}",
                     placements(bindings)
                 ),
-                Some(trouble) => format!(
-                    "Leaving: the cluster can't be reached and still has resources of {} placement(s): {trouble}",
+                Some(problem) => format!(
+                    "Leaving: the cluster can't be reached and still has resources of {} placement(s): {problem}",
                     bindings.len()
                 ),
             };
-            self.say(cluster, Leaving::Left, &message).await?;
+            self.report_leaving(cluster, Leaving::Left, &message)
+                .await?;
         }
         let left = self
             .policy
@@ -255,7 +260,8 @@ impl Members {
             "" => format!("{how}; nothing was placed on it"),
             list => format!("{how}; left behind on it: {list}"),
         };
-        self.say(cluster, Leaving::LeftBehind, &message).await?;
+        self.report_leaving(cluster, Leaving::LeftBehind, &message)
+            .await?;
         for left in left {
             tracing::warn!("left behind on the cluster: {left}");
         }
@@ -278,7 +284,7 @@ impl Members {
     pub(super) async fn remove_rights(
         &self,
         name: &str,
-        trouble: Option<String>,
+        problem: Option<String>,
         after: After,
     ) -> Revoked {
         let (since, agreed) = match self.revocations.get(name).map(|revocation| *revocation) {
@@ -289,7 +295,7 @@ impl Members {
         let answer = match self.get(name) {
             Some(member) => member.remove_rights().await,
             None => Err(ApiError::Rejected(
-                trouble.unwrap_or_else(|| "it is not connected".to_owned()),
+                problem.unwrap_or_else(|| "it is not connected".to_owned()),
             )),
         };
         let is_connected = self.get(name).is_some();
@@ -298,14 +304,14 @@ impl Members {
             answer,
             Err(ApiError::Rejected(_) | ApiError::Unauthorized(_))
         );
-        let (agreed, trouble, is_final) = match answer {
+        let (agreed, problem, is_final) = match answer {
             Ok(Rights::Gone) => return Revoked::Gone,
             Err(ApiError::Rejected(_) | ApiError::Unauthorized(_))
                 if is_gone(agreed, is_connected, has_secret) =>
             {
                 return Revoked::Gone;
             }
-            Err(ApiError::Rejected(trouble)) => (agreed, Some(trouble), true),
+            Err(ApiError::Rejected(problem)) => (agreed, Some(problem), true),
             Err(error) => (agreed, Some(error.message().to_owned()), false),
             Ok(Rights::Going) => (true, None, false),
         };
@@ -317,11 +323,11 @@ impl Members {
         self.revocations.insert(name.to_owned(), asked);
         let tried = clock::monotonic().saturating_duration_since(since);
         let is_final = is_final || self.has_given_up(name);
-        if is_final && after == After::Leaves || tried >= patience(after, &self.policy) {
+        if is_final && after == After::Leaves || tried >= revoke_timeout(after, &self.policy) {
             let agreed = || "it has agreed to remove them, and has not".to_owned();
-            return Revoked::Stays(trouble.unwrap_or_else(agreed));
+            return Revoked::Stays(problem.unwrap_or_else(agreed));
         }
-        Revoked::Going(trouble)
+        Revoked::Going(problem)
     }
 
     /// Deletes the cluster's credentials, then releases the MemberCluster.
@@ -350,8 +356,8 @@ impl Members {
         Ok(())
     }
 
-    /// Reports the progress of the leaving, unless the status already has it. Returns the updated cluster.
-    pub(super) async fn say(
+    /// Reports the progress of a leaving cluster, unless the status already has it. Returns the updated cluster.
+    pub(super) async fn report_leaving(
         &self,
         cluster: &MemberCluster,
         how: Leaving,
@@ -370,8 +376,8 @@ impl Members {
         Ok(live)
     }
 
-    /// Reports what the leaving waits for, unless the status already has it.
-    pub(super) async fn say_waits(
+    /// Reports what a leaving cluster waits for, unless the status already has it.
+    pub(super) async fn report_wait_reason(
         &self,
         cluster: &MemberCluster,
         message: &str,
@@ -425,18 +431,18 @@ fn is_gone(agreed: bool, is_connected: bool, has_secret: bool) -> bool {
 }
 
 /// How long the hub tries to remove its rights.
-fn patience(after: After, policy: &MemberPolicy) -> Duration {
+fn revoke_timeout(after: After, policy: &MemberPolicy) -> Duration {
     match after {
-        After::Leaves => GOODBYE_LIMIT,
-        After::Stays => policy.force_delete_wait.max(GOODBYE_LIMIT),
+        After::Leaves => REVOKE_TIMEOUT,
+        After::Stays => policy.force_delete_wait.max(REVOKE_TIMEOUT),
     }
 }
 
 /// The message that the hub's rights stay on a cluster, and why.
-pub(super) fn rights_stay(trouble: &str) -> String {
+pub(super) fn rights_stay(problem: &str) -> String {
     format!(
         "ServiceAccount {}/{SERVICE_ACCOUNT}, ClusterRole and ClusterRoleBinding {SERVICE_ACCOUNT} are left \
-         behind on the cluster: {trouble}",
+         behind on the cluster: {problem}",
         names::HUB_NAMESPACE
     )
 }
@@ -447,8 +453,8 @@ pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
         .iter()
         .filter_map(|binding| {
             let name = placement_of(&**binding)?;
-            Some(match trouble(binding) {
-                Some(trouble) => format!("{name} ({trouble})"),
+            Some(match wait_reason(binding) {
+                Some(reason) => format!("{name} ({reason})"),
                 None => name.to_string(),
             })
         })
@@ -503,7 +509,7 @@ mod tests {
             (After::Stays, 900, 900),
             (After::Stays, 1, 10),
         ] {
-            assert_eq!(patience(after, &policy(wait)).as_secs(), expected);
+            assert_eq!(revoke_timeout(after, &policy(wait)).as_secs(), expected);
         }
     }
 

@@ -42,7 +42,7 @@ use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
 
 use super::Members;
 use super::leave::{After, Revoked, rights_stay};
-use super::pull::leave::says_joined;
+use super::pull::leave::reported_joined;
 use crate::caches::BY_CLUSTER;
 use crate::worker::Next;
 
@@ -100,10 +100,10 @@ impl Members {
         };
         if let Some(left) = self.refused(name) {
             let message = format!("The hub keeps delivering while it waits for {left}");
-            return self.say_migrating(&cluster, &message).await;
+            return self.report_migrating(&cluster, &message).await;
         }
         let agent = self.world.pull.agent(name);
-        let joined = agent.as_deref().and_then(says_joined);
+        let joined = agent.as_deref().and_then(reported_joined);
         if waits.is_none() && joined == Some(true) {
             self.change_mode(&cluster, Mode::Pull).await?;
             return Ok(Next::After(PERIOD));
@@ -117,7 +117,7 @@ impl Members {
         });
         let message =
             format!("The hub keeps delivering while it waits for the cluster's agent: {why}");
-        self.say_migrating(&cluster, &message).await
+        self.report_migrating(&cluster, &message).await
     }
 
     /// From push to pull, after the change. Runs after the normal reconcile of a cluster in pull mode.
@@ -126,7 +126,7 @@ impl Members {
             return Ok(Next::Event);
         };
         // Delivery needs the connection to move objects there.
-        let trouble = if self.has_credentials(name) {
+        let problem = if self.has_credentials(name) {
             self.reach(name).await
         } else {
             None
@@ -134,26 +134,31 @@ impl Members {
         let left = self.not_yet(name, |binding| {
             binding.metadata.deletion_timestamp.is_some() || self.is_reported(name, binding)
         });
-        let joined = self.world.pull.agent(name).as_deref().and_then(says_joined);
-        if let Some(why) = holds_push(joined, left.as_deref(), trouble.as_deref()) {
-            return self.say_migrating(&cluster, &why).await;
+        let joined = self
+            .world
+            .pull
+            .agent(name)
+            .as_deref()
+            .and_then(reported_joined);
+        if let Some(why) = holds_push(joined, left.as_deref(), problem.as_deref()) {
+            return self.report_migrating(&cluster, &why).await;
         }
         let mut left = None;
         let mut cluster = MemberCluster::clone(&cluster);
         if self.has_credentials(name) {
-            cluster = self.ask_back(&cluster, trouble.as_deref()).await?;
-            let revoked = self.remove_rights(name, trouble, After::Stays).await;
+            cluster = self.ask_back(&cluster, problem.as_deref()).await?;
+            let revoked = self.remove_rights(name, problem, After::Stays).await;
             cluster = self.note_refusal(&cluster).await?;
             match revoked {
                 Revoked::Gone => {}
                 Revoked::Going(None) => return Ok(Next::After(PERIOD)),
-                Revoked::Going(Some(trouble)) => {
+                Revoked::Going(Some(problem)) => {
                     let message = format!(
-                        "Waiting for the hub's rights on the cluster to be deleted: {trouble}"
+                        "Waiting for the hub's rights on the cluster to be deleted: {problem}"
                     );
-                    return self.say_migrating(&cluster, &message).await;
+                    return self.report_migrating(&cluster, &message).await;
                 }
-                Revoked::Stays(trouble) => left = Some(rights_stay(&trouble)),
+                Revoked::Stays(problem) => left = Some(rights_stay(&problem)),
             }
             self.revocations.remove(name);
             self.disconnect(name);
@@ -168,7 +173,7 @@ impl Members {
     /// From pull to push, before the change.
     pub(super) async fn await_push(&self, cluster: &Arc<MemberCluster>) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        let stated = self.is_told_to_leave(&name);
+        let stated = self.is_leave_requested(&name);
         // A silent agent delivers nothing that could continue.
         if let Some(left) = self.refused(&name)
             && !stated
@@ -179,9 +184,9 @@ impl Members {
                 return Ok(Next::Event);
             };
             let message = format!("The agent keeps delivering while the hub waits for {left}");
-            return self.say_migrating(&cluster, &message).await;
+            return self.report_migrating(&cluster, &message).await;
         }
-        if let Some(trouble) = self.reach(&name).await
+        if let Some(problem) = self.reach(&name).await
             && !stated
         {
             self.process_pull(Arc::clone(cluster)).await?;
@@ -189,18 +194,18 @@ impl Members {
                 return Ok(Next::Event);
             };
             let message = format!(
-                "The agent keeps delivering until the hub can reach the cluster: {trouble}"
+                "The agent keeps delivering until the hub can reach the cluster: {problem}"
             );
-            return self.say_migrating(&cluster, &message).await;
+            return self.report_migrating(&cluster, &message).await;
         }
-        self.tell_to_leave(cluster).await?;
+        self.request_leave(cluster).await?;
         let (silent, _) = self.listen(&name, cluster);
         if self.agent_is_gone(&name) || silent.is_some() {
             self.change_mode(cluster, Mode::Push).await?;
             return Ok(Next::After(PERIOD));
         }
         let message = "Waiting for the cluster's agent to leave; the resources that it placed stay";
-        self.say_migrating(cluster, message).await
+        self.report_migrating(cluster, message).await
     }
 
     /// From pull to push, after the change. Runs after the normal reconcile of a cluster in push mode.
@@ -225,23 +230,23 @@ impl Members {
         });
         if let Some(left) = left {
             let message = format!("Waiting for the hub to take over {left}");
-            return self.say_migrating(&cluster, &message).await;
+            return self.report_migrating(&cluster, &message).await;
         }
         // The agent has already left, unless the mode was set by hand. A working agent would delete the objects
         // together with its Works.
-        self.tell_to_leave(&cluster).await?;
+        self.request_leave(&cluster).await?;
         let (silent, _) = self.listen(name, &cluster);
         if !self.agent_is_gone(name) && silent.is_none() {
             let message =
                 "Waiting for the cluster's agent to leave; the resources that it placed stay";
-            return self.say_migrating(&cluster, message).await;
+            return self.report_migrating(&cluster, message).await;
         }
         let namespace = names::member_namespace(name);
         self.clear_namespace(&namespace).await?;
         let key = ObjectKey::cluster(&namespace);
         if self.world.pull.namespaces.get(&key).is_some() {
             let message = self.waits_for_namespace(&namespace).await?;
-            return self.say_migrating(&cluster, &message).await;
+            return self.report_migrating(&cluster, &message).await;
         }
         self.agents.remove(name);
         self.world.pull.forget(name);
@@ -256,11 +261,11 @@ impl Members {
             .filter(|binding| !binding.spec.resource_snapshot_name.is_empty() && !holds(binding))
             .filter_map(|binding| {
                 let placement = placement_of(&**binding)?.to_string();
-                let turn = self.held.contains(&ObjectKey::of(&**binding));
-                let turn = turn.then_some(
+                let held_back = self.held.contains(&ObjectKey::of(&**binding));
+                let held_back = held_back.then_some(
                     "its overrides change the resources on the cluster, so it must wait for its turn in the rollout",
                 );
-                Some((placement, turn.or(refused::why(binding)).map(str::to_owned)))
+                Some((placement, held_back.or(refused::why(binding)).map(str::to_owned)))
             });
         in_words(left.collect())
     }
@@ -292,7 +297,7 @@ impl Members {
 
     /// Whether the hub has asked the cluster's agent to leave.
     #[must_use]
-    pub fn is_told_to_leave(&self, name: &str) -> bool {
+    pub fn is_leave_requested(&self, name: &str) -> bool {
         let agent = self.world.pull.agent(name);
         agent.is_some_and(|agent| agent.spec.state == windlass_api::pull::MembershipState::Leave)
     }
@@ -384,7 +389,7 @@ impl Members {
         }
     }
 
-    async fn say_migrating(
+    async fn report_migrating(
         &self,
         cluster: &MemberCluster,
         message: &str,
@@ -417,10 +422,10 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
     let known = left
         .iter()
         .find_map(|(name, why)| Some((name, why.as_ref()?)));
-    let trouble = known.map_or_else(String::new, |(name, why)| {
+    let problem = known.map_or_else(String::new, |(name, why)| {
         format!("; {name}: {why}; fix that, or remove {name} from the cluster")
     });
-    Some(format!("{number} placement(s), {named}{trouble}"))
+    Some(format!("{number} placement(s), {named}{problem}"))
 }
 
 /// The status without the condition of a current change, if it has one. The condition stays if it reports leftovers
@@ -441,17 +446,17 @@ fn is_taken_over(binding: &Binding, has_works: bool, is_applied: bool) -> bool {
 }
 
 /// What must happen before the hub's rights on a cluster in pull mode are removed. `left`: placements that no agent
-/// has reported on; `trouble`: why the hub can't reach the cluster.
-fn holds_push(joined: Option<bool>, left: Option<&str>, trouble: Option<&str>) -> Option<String> {
-    match (left, trouble) {
+/// has reported on; `problem`: why the hub can't reach the cluster.
+fn holds_push(joined: Option<bool>, left: Option<&str>, problem: Option<&str>) -> Option<String> {
+    match (left, problem) {
         // The mode may have been set by hand.
         _ if joined != Some(true) => Some(
             "Waiting for an agent to join; until then the hub keeps its rights on the cluster, so `windlass migrate \
              --to push` can undo the change"
                 .to_owned(),
         ),
-        (Some(left), Some(trouble)) => Some(format!(
-            "Waiting for the hub to reach the cluster, to take over {left}: {trouble}"
+        (Some(left), Some(problem)) => Some(format!(
+            "Waiting for the hub to reach the cluster, to take over {left}: {problem}"
         )),
         (Some(left), None) => Some(format!(
             "Waiting for the cluster's agent to report on {left}"
@@ -546,7 +551,7 @@ mod tests {
     #[test]
     fn the_hub_keeps_its_rights_until_an_agent_has_everything() {
         let joins = Some("an agent to join");
-        for (joined, left, trouble, expected) in [
+        for (joined, left, problem, expected) in [
             (None, None, None, joins),
             (Some(false), None, None, joins),
             (None, Some("web"), Some("refused"), joins),
@@ -560,12 +565,12 @@ mod tests {
             (Some(true), None, Some("refused"), None),
             (Some(true), None, None, None),
         ] {
-            let why = holds_push(joined, left, trouble);
+            let why = holds_push(joined, left, problem);
             let fits = match (&why, expected) {
                 (Some(why), Some(expected)) => why.contains(expected),
                 (why, expected) => why.is_none() && expected.is_none(),
             };
-            assert!(fits, "{joined:?} {left:?} {trouble:?}: {why:?}");
+            assert!(fits, "{joined:?} {left:?} {problem:?}: {why:?}");
         }
     }
 }

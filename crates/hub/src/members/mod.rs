@@ -76,10 +76,10 @@ pub struct Members {
     held: Arc<DashSet<ObjectKey>>,
     profiles: Profiles,
     agents: Arc<DashMap<String, pull::Agent>>,
-    /// When clusters last sent a sign of life, as far as placements were told.
+    /// When clusters last sent a sign of life, as last passed on to placements.
     contacts: Arc<DashMap<String, Timestamp>>,
     /// Clusters whose bindings wait for a sign of life.
-    doubted: Arc<DashSet<String>>,
+    awaiting_contact: Arc<DashSet<String>>,
     /// The identity of this hub and of this process.
     identity: Arc<OnceLock<(String, Seat)>>,
     /// Which other hub manages a cluster, as of the last check.
@@ -108,7 +108,7 @@ struct Connection {
 struct Liveness {
     known_since: KnownSince,
     answered: Option<(Instant, Timestamp)>,
-    trouble: String,
+    problem: String,
     unauthorized: bool,
     version: Option<String>,
     healthy: Option<bool>,
@@ -143,7 +143,7 @@ impl Members {
             held: Arc::default(),
             agents: Arc::default(),
             contacts: Arc::default(),
-            doubted: Arc::default(),
+            awaiting_contact: Arc::default(),
             identity: Arc::default(),
             elsewhere: Arc::default(),
             healthy: gauge(
@@ -166,7 +166,7 @@ impl Members {
         let queue = self.world.queues.clusters.clone();
         work(queue, "cluster", |name| {
             let this = self.clone();
-            async move { this.look(&name).await }
+            async move { this.reconcile(&name).await }
         })
         .await;
     }
@@ -208,7 +208,7 @@ impl Members {
     }
 
     /// One reconcile of a cluster and its ClusterProfile. If the cluster leaves, the profile is deleted first.
-    async fn look(&self, name: &str) -> Result<Next, ApiError> {
+    async fn reconcile(&self, name: &str) -> Result<Next, ApiError> {
         if self.is_leaving(name) {
             self.show_profile(name).await;
             return self.process(name).await;
@@ -231,7 +231,7 @@ impl Members {
             self.world.pull.forget(name);
             self.contacts.remove(name);
             self.asked_to_leave.remove(name);
-            self.doubted.remove(name);
+            self.awaiting_contact.remove(name);
             return self.clear_orphan(name).await;
         };
         let stays = cluster.metadata.deletion_timestamp.is_none();
@@ -283,7 +283,7 @@ impl Members {
         let every = self.probe_period(&cluster);
         if let Some(connection) = &connection {
             if self.probe(name, connection).await.is_none() {
-                self.look_at_claim(name, connection).await;
+                self.check_claim(name, connection).await;
             }
             if let Err(error) = self.renew(&cluster, connection).await {
                 tracing::warn!(error = error.message(), "can't renew the token; will retry");
@@ -302,8 +302,8 @@ impl Members {
     /// While another process is the leader: connects to the cluster and probes it, so that this process is ready to
     /// lead, but writes nothing.
     async fn stand_by(&self, name: &str, cluster: &MemberCluster) -> Next {
-        if let Err(trouble) = self.connect(name).await {
-            tracing::debug!(cluster = name, trouble, "not connected");
+        if let Err(problem) = self.connect(name).await {
+            tracing::debug!(cluster = name, trouble = problem, "not connected");
         }
         let connection = self
             .connections
@@ -365,7 +365,7 @@ impl Members {
         let now = clock::monotonic();
         let was;
         let is;
-        let trouble;
+        let problem;
         {
             let mut state = connection.state.lock();
             let answers = matches!(answer, Ok(Ok(_)));
@@ -380,9 +380,9 @@ impl Members {
                 Ok(Err(error)) => {
                     let error = ApiError::from_kube(error);
                     state.unauthorized = matches!(error, ApiError::Unauthorized(_));
-                    error.message().clone_into(&mut state.trouble);
+                    error.message().clone_into(&mut state.problem);
                 }
-                Err(_) => state.trouble = format!("no answer within {} s", PROBE_LIMIT.as_secs()),
+                Err(_) => state.problem = format!("no answer within {} s", PROBE_LIMIT.as_secs()),
             }
             let since = state
                 .answered
@@ -391,7 +391,7 @@ impl Members {
                 state.healthy = Some(false);
             }
             is = state.healthy;
-            trouble = (!answers).then(|| state.trouble.clone());
+            problem = (!answers).then(|| state.problem.clone());
         }
         self.healthy
             .with_label_values(&[name])
@@ -400,7 +400,7 @@ impl Members {
             tracing::debug!(healthy = is, "the cluster's health has changed");
             self.wake(name);
         }
-        trouble
+        problem
     }
 
     /// Reconciles everything that depends on the cluster.

@@ -21,7 +21,7 @@ use super::{Members, profile};
 use crate::world::World;
 
 /// How often the hub retries to write a profile.
-const AGAIN: Duration = Duration::from_secs(15);
+const RETRY: Duration = Duration::from_secs(15);
 
 type Crd = PartialObjectMeta<CustomResourceDefinition>;
 
@@ -41,7 +41,7 @@ pub struct Profiles {
 
 struct Watch {
     profiles: Cache<ClusterProfile>,
-    news: JoinHandle<()>,
+    notifier: JoinHandle<()>,
 }
 
 impl Profiles {
@@ -183,18 +183,18 @@ impl Watch {
         let api = Api::namespaced(client, HUB_NAMESPACE);
         let profiles = Cache::start("cluster profiles", api, watcher::Config::default(), options);
         let (listed, world) = (profiles.clone(), world.clone());
-        let news = clock::spawn("cluster profiles", async move {
+        let notifier = clock::spawn("cluster profiles", async move {
             listed.wait_synced().await;
             for cluster in world.clusters.list() {
                 world.queues.clusters.add(cluster.name_any());
             }
         });
-        Self { profiles, news }
+        Self { profiles, notifier }
     }
 
     fn stop(self) {
         self.profiles.stop();
-        self.news.abort();
+        self.notifier.abort();
     }
 }
 
@@ -249,5 +249,5 @@ fn again(result: Result<(), ApiError>) -> Option<Duration> {
             "can't write the cluster's ClusterProfile; will retry"
         );
     }
-    Some(AGAIN)
+    Some(RETRY)
 }

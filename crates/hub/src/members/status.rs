@@ -82,7 +82,7 @@ pub struct Facts {
     /// Whether the cluster answered within the threshold; none while that is unknown.
     pub healthy: Option<bool>,
     /// Why it did not.
-    pub trouble: String,
+    pub problem: String,
     /// When it last sent a sign of life.
     pub last_contact: Option<Timestamp>,
     /// Its credentials.
@@ -141,7 +141,7 @@ pub fn desired(
 }
 
 /// Sets conditions in one list.
-fn putter(
+fn condition_setter(
     list: &mut Vec<Condition>,
     observed_generation: Option<i64>,
     now: Timestamp,
@@ -166,7 +166,7 @@ fn cluster_conditions(
 ) {
     let list = next.conditions.get_or_insert_default();
     let was_reached = find(list, "Joined").is_some();
-    let mut put = putter(list, generation, now);
+    let mut put = condition_setter(list, generation, now);
     put(
         "ReadyToJoin",
         Status::True,
@@ -233,14 +233,14 @@ fn cluster_conditions(
                 "Healthy",
                 Status::False,
                 "MemberClusterUnreachable",
-                facts.trouble.clone(),
+                facts.problem.clone(),
             );
             if !was_reached {
                 put(
                     "Joined",
                     Status::Unknown,
                     "MemberClusterJoinStateUnknown",
-                    format!("The cluster has not been reached yet: {}", facts.trouble),
+                    format!("The cluster has not been reached yet: {}", facts.problem),
                 );
             }
         }
@@ -287,7 +287,7 @@ fn agent_conditions(
         });
     let agent = &mut agents[position];
     let list = agent.conditions.get_or_insert_default();
-    let mut put = putter(list, generation, now);
+    let mut put = condition_setter(list, generation, now);
     match facts.healthy {
         Some(true) => {
             put(
@@ -308,7 +308,7 @@ fn agent_conditions(
                 "Healthy",
                 Status::False,
                 "InternalMemberClusterUnhealthy",
-                facts.trouble.clone(),
+                facts.problem.clone(),
             );
         }
         None => {}
@@ -383,7 +383,7 @@ pub fn leaving(
     let mut next = previous.clone();
     for (type_, reason) in [NOT_READY, ("Joined", how.as_str())] {
         let list = next.conditions.get_or_insert_default();
-        let mut put = putter(list, cluster.metadata.generation, now);
+        let mut put = condition_setter(list, cluster.metadata.generation, now);
         put(type_, Status::False, reason, message.to_owned());
     }
     (next != previous).then_some(next)
@@ -399,10 +399,10 @@ pub fn leaving_waits(
     let mut next = leaving(cluster, Leaving::Left, message, now)?;
     if is_leaving(cluster) == Some(Leaving::LeftBehind) {
         let old = cluster.status.iter().flat_map(|status| &status.conditions);
-        let said = old.flatten().find(|condition| condition.type_ == "Joined");
+        let previous = old.flatten().find(|condition| condition.type_ == "Joined");
         for condition in next.conditions.iter_mut().flatten() {
-            if let Some(said) = said.filter(|said| said.type_ == condition.type_) {
-                condition.clone_from(said);
+            if let Some(previous) = previous.filter(|previous| previous.type_ == condition.type_) {
+                condition.clone_from(previous);
             }
         }
     }

@@ -7,7 +7,7 @@ fn at(second: i64) -> Timestamp {
 fn facts() -> Facts {
     Facts {
         healthy: Some(true),
-        trouble: String::new(),
+        problem: String::new(),
         last_contact: Some(at(100)),
         credentials: Credentials::Valid(None),
         version: Some("v1.36.3".into()),
@@ -93,7 +93,7 @@ fn a_silent_cluster_becomes_unhealthy_and_says_why() {
     let known = cluster(desired(&cluster(None), &facts(), at(100)));
     let silent = Facts {
         healthy: Some(false),
-        trouble: "no answer for 60 s".into(),
+        problem: "no answer for 60 s".into(),
         ..facts()
     };
     let next = desired(&known, &silent, at(200)).unwrap();

@@ -149,7 +149,7 @@ pub fn kept(reason: &str) {
 }
 
 /// A reconcile has finished.
-pub fn looked(actor: &str, took: Duration, has_failed: bool) {
+pub fn reconciled(actor: &str, took: Duration, has_failed: bool) {
     let Ok(actors) = &*ACTORS else { return };
     actors
         .duration

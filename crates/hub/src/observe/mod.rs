@@ -131,7 +131,7 @@ impl Observer {
     }
 
     /// The status of an eviction was replaced after this decision.
-    pub fn eviction_told(
+    pub fn eviction_status_changed(
         &self,
         old: &ClusterResourcePlacementEviction,
         new: &ClusterResourcePlacementEviction,
@@ -146,7 +146,7 @@ impl Observer {
         let Some(reported) = conditions.last() else {
             return;
         };
-        let news = Transition {
+        let transition = Transition {
             is_warning: matches!(verdict.outcome, Outcome::Invalid | Outcome::NotExecuted),
             reason: reported.reason.to_owned(),
             action: "Evict",
@@ -154,22 +154,22 @@ impl Observer {
             cluster: Some(new.spec.cluster_name.clone()),
             index: String::new(),
         };
-        self.tell(new, news);
+        self.record_event(new, transition);
     }
 
     /// The status of the given placement was replaced.
     pub fn placement_status(&self, old: &Placement, new: Option<&PlacementStatus>) {
         let Some(new) = new else { return };
-        for news in of_placement(Scope::of(old), old.status.as_ref(), new) {
-            self.tell(old, news);
+        for transition in of_placement(Scope::of(old), old.status.as_ref(), new) {
+            self.record_event(old, transition);
         }
     }
 
     /// The status of the given member cluster was replaced.
     pub fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
         let Some(new) = new else { return };
-        for news in of_member(old.status.as_ref(), new) {
-            self.tell(old, news);
+        for transition in of_member(old.status.as_ref(), new) {
+            self.record_event(old, transition);
         }
     }
 
@@ -182,8 +182,8 @@ impl Observer {
     pub fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let Some(new) = new else { return };
         self.runs.written(old.status.as_ref(), new);
-        for news in of_run(old.status.as_ref(), new) {
-            self.tell(old, news);
+        for transition in of_run(old.status.as_ref(), new) {
+            self.record_event(old, transition);
         }
     }
 
@@ -199,8 +199,8 @@ impl Observer {
             .as_ref()
             .and_then(|status| status.conditions.as_deref());
         let after = new.conditions.as_deref().unwrap_or_default();
-        for news in of_repository(before.unwrap_or_default(), after) {
-            self.tell(old, news);
+        for transition in of_repository(before.unwrap_or_default(), after) {
+            self.record_event(old, transition);
         }
     }
 
@@ -218,8 +218,8 @@ impl Observer {
             )
         }
         let before = old.status.clone().unwrap_or_default();
-        for news in of_addon(parts(&before), parts(new)) {
-            self.tell(old, news);
+        for transition in of_addon(parts(&before), parts(new)) {
+            self.record_event(old, transition);
         }
     }
 
@@ -227,7 +227,7 @@ impl Observer {
     /// removed.
     pub fn kept(&self, binding: &Binding, reason: &str, note: &str) {
         actors::kept(reason);
-        let news = Transition {
+        let transition = Transition {
             is_warning: true,
             reason: reason.to_owned(),
             action: "Keep",
@@ -235,12 +235,12 @@ impl Observer {
             cluster: Some(binding.spec.target_cluster.clone()),
             index: Digest::of_bytes(note.as_bytes()).to_string(),
         };
-        self.tell(binding, news);
+        self.record_event(binding, transition);
     }
 
     /// An override changes nothing on any cluster.
     pub fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
-        let news = Transition {
+        let transition = Transition {
             is_warning: true,
             reason: "OverrideWithoutEffect".to_owned(),
             action: "Override",
@@ -248,12 +248,12 @@ impl Observer {
             cluster: None,
             index: about.meta().generation.unwrap_or_default().to_string(),
         };
-        self.tell(about, news);
+        self.record_event(about, transition);
     }
 
     /// Objects of the hub stay on a member cluster that leaves. `note` says which.
     pub fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
-        let news = Transition {
+        let transition = Transition {
             is_warning: true,
             reason: reason.to_owned(),
             action: "Leave",
@@ -262,12 +262,12 @@ impl Observer {
             // Each message about leftovers is reported, because they are not repetitions of each other.
             index: Digest::of_bytes(note.as_bytes()).to_string(),
         };
-        self.tell(cluster, news);
+        self.record_event(cluster, transition);
     }
 
     /// A member cluster has left the fleet.
     pub fn cluster_left(&self, cluster: &MemberCluster) {
-        let news = Transition {
+        let transition = Transition {
             is_warning: false,
             reason: "MemberClusterGone".to_owned(),
             action: "Leave",
@@ -275,18 +275,22 @@ impl Observer {
             cluster: None,
             index: String::new(),
         };
-        self.tell(cluster, news);
+        self.record_event(cluster, transition);
     }
 
-    /// The fields of the current reconcile already identify the object in the log line.
-    pub(crate) fn tell<K: Resource<DynamicType: KindOf<K>>>(&self, about: &K, news: Transition) {
-        let (cluster, reason) = (news.cluster.as_deref(), news.reason.as_str());
-        if news.is_warning {
-            tracing::warn!(cluster, reason, "{}", news.note);
+    /// Logs a transition and records it as an event. The span of the reconcile already names the object in the log.
+    pub(crate) fn record_event<K: Resource<DynamicType: KindOf<K>>>(
+        &self,
+        about: &K,
+        transition: Transition,
+    ) {
+        let (cluster, reason) = (transition.cluster.as_deref(), transition.reason.as_str());
+        if transition.is_warning {
+            tracing::warn!(cluster, reason, "{}", transition.note);
         } else {
-            tracing::info!(cluster, reason, "{}", news.note);
+            tracing::info!(cluster, reason, "{}", transition.note);
         }
-        let related = news.cluster.as_ref().map(|cluster| ObjectReference {
+        let related = transition.cluster.as_ref().map(|cluster| ObjectReference {
             api_version: Some(MemberCluster::api_version(&()).into_owned()),
             kind: Some(MemberCluster::kind(&()).into_owned()),
             name: Some(cluster.clone()),
@@ -295,15 +299,15 @@ impl Observer {
         self.events.send(NewEvent {
             regarding: reference_to(about),
             related,
-            severity: if news.is_warning {
+            severity: if transition.is_warning {
                 Severity::Warning
             } else {
                 Severity::Normal
             },
-            reason: news.reason,
-            action: news.action,
-            note: news.note,
-            about: news.index,
+            reason: transition.reason,
+            action: transition.action,
+            note: transition.note,
+            about: transition.index,
             annotations: std::collections::BTreeMap::new(),
         });
     }

@@ -133,14 +133,16 @@ impl Facts {
             state,
             waits_since: progressing
                 .filter(|_| state == "waiting")
-                .map(|reported| asked_at(told_of(run)).unwrap_or(reported.last_transition_time.0))
+                .map(|reported| {
+                    asked_at(stage_statuses(run)).unwrap_or(reported.last_transition_time.0)
+                })
                 .map(jiff::Timestamp::as_second),
             clusters: clusters(reported),
         }
     }
 }
 
-fn told_of(run: &UpdateRun) -> impl Iterator<Item = &StageStatus> {
+fn stage_statuses(run: &UpdateRun) -> impl Iterator<Item = &StageStatus> {
     let status = run.status.iter();
     status.flat_map(|status| status.stages_status.iter().flatten())
 }

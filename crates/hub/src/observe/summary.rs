@@ -60,7 +60,7 @@ impl Summary {
         } else {
             &Stage::APPLY
         };
-        let stand = |stage: &Stage| {
+        let stage_state = |stage: &Stage| {
             let known = find(conditions, stage.as_str()).filter(|_| is_present);
             (*stage, known.map_or(Status::Unknown, status))
         };
@@ -70,7 +70,7 @@ impl Summary {
             index: reported.and_then(|name| index_of(&placement.name, name)),
             placement: placement.to_string().into(),
             cluster: binding.spec.target_cluster.as_str().into(),
-            stages: stages.iter().map(stand).collect(),
+            stages: stages.iter().map(stage_state).collect(),
             failing: failing(conditions, objects.unwrap_or_default())
                 .map(|(stage, _)| stage)
                 .filter(|_| is_present),

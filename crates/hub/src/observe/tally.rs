@@ -194,8 +194,8 @@ impl Tally {
             .placements
             .entry(Arc::clone(&summary.placement))
             .or_default();
-        for stand in &summary.stages {
-            count.apply(&mut tally.by_stage, stand);
+        for stage_state in &summary.stages {
+            count.apply(&mut tally.by_stage, stage_state);
         }
         count.apply(&mut tally.by_index, &summary.index);
         let latest = tally.facts.as_ref().and_then(|facts| facts.latest);

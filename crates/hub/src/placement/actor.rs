@@ -20,7 +20,7 @@ use crate::select::Resources;
 use crate::world::World;
 
 /// Minimum time before the hub retries what the API server has rejected. After a change it retries at once.
-pub(super) const REFUSED_AGAIN: Duration = Duration::from_secs(30);
+pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
 /// What an actor remembers between two reconciles. Losing it does no harm.
 #[derive(Default)]

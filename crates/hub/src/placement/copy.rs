@@ -19,11 +19,11 @@ use windlass_plan::owner::owner_reference;
 use windlass_plan::placement::status_copy::{Target, content, target};
 use windlass_status::conditions::{NewCondition, set};
 
-use super::actor::{Actor, REFUSED_AGAIN};
+use super::actor::{Actor, REFUSED_RETRY};
 use crate::caches::BY_NAME;
 
 /// When to retry a copy that failed but was not rejected.
-const FAILED_AGAIN: Duration = Duration::from_secs(2);
+const FAILED_RETRY: Duration = Duration::from_secs(2);
 
 /// The result of an attempt to copy, and when the next one is due.
 fn outcome(
@@ -48,8 +48,8 @@ fn outcome(
     };
     let again = match result {
         Ok(()) => None,
-        Err(ApiError::Rejected(_)) => Some(REFUSED_AGAIN),
-        Err(error) => Some(error.retry_after().unwrap_or(FAILED_AGAIN)),
+        Err(ApiError::Rejected(_)) => Some(REFUSED_RETRY),
+        Err(error) => Some(error.retry_after().unwrap_or(FAILED_RETRY)),
     };
     let condition = NewCondition {
         type_: STATUS_SYNCED,
@@ -170,13 +170,13 @@ mod tests {
             (
                 Err(ApiError::Rejected("why".to_owned())),
                 Status::False,
-                Some(REFUSED_AGAIN),
+                Some(REFUSED_RETRY),
             ),
             (Err(busy), Status::False, Some(asked)),
             (
                 Err(ApiError::Conflict("why".to_owned())),
                 Status::False,
-                Some(FAILED_AGAIN),
+                Some(FAILED_RETRY),
             ),
         ] {
             let (condition, when) = outcome(&key, &result, Some(3));

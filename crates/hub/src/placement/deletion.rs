@@ -47,24 +47,24 @@ impl Actor {
         let bindings = self.world.bindings_of(&key);
         if !bindings.is_empty()
             && !removal::is_confirmed(placement)
-            && !is_told_held(placement)
-            && let Some(news) = self.unproven(placement, bindings.len()).await?
+            && !is_hold_reported(placement)
+            && let Some(transition) = self.unproven(placement, bindings.len()).await?
         {
             self.leave_all(&bindings).await?;
             let next = self.release(placement).await?;
-            kept(&news.reason);
-            self.world.observer.tell(placement, news);
+            kept(&transition.reason);
+            self.world.observer.record_event(placement, transition);
             return Ok(next);
         }
         if is_protected(placement) && !bindings.is_empty() {
             self.let_leave(&key).await?;
-            let held = self.say_what_for(placement, &bindings).await?;
+            let held = self.report_wait_reason(placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
         if !bindings.is_empty() {
             let placement = &self.confirm(placement).await?;
             self.delete_bindings(&bindings).await?;
-            let held = self.say_what_for(placement, &bindings).await?;
+            let held = self.report_wait_reason(placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
         for snapshot in self.world.snapshots.under(BY_PLACEMENT, &key) {
@@ -152,7 +152,7 @@ impl Actor {
 
     /// Returns how long the status must wait. A status is always written as a whole, and the number of clusters
     /// changes whenever one is done (docs/design.md#size-of-a-status).
-    async fn say_what_for(
+    async fn report_wait_reason(
         &self,
         placement: &Placement,
         bindings: &[Arc<Binding>],
@@ -232,7 +232,7 @@ fn left(reason: &str, note: String) -> Transition {
 }
 
 /// Whether the status already reports that protection holds the deletion.
-fn is_told_held(placement: &Placement) -> bool {
+fn is_hold_reported(placement: &Placement) -> bool {
     let conditions = placement
         .status
         .as_ref()

@@ -189,7 +189,9 @@ impl Actor {
             Err(ApiError::NotFound(_)) => return Ok(None),
             Err(error) => return Err(error),
         };
-        self.world.observer.eviction_told(eviction, &live, verdict);
+        self.world
+            .observer
+            .eviction_status_changed(eviction, &live, verdict);
         self.world.evictions.all.observe(live.clone());
         if verdict.outcome == Outcome::Waiting {
             let key = ObjectKey::cluster(&eviction.spec.placement_name);

@@ -23,23 +23,24 @@ impl Actor {
         let bindings = self.world.bindings_of(key);
         let known = self.memory.get(key).map(|memory| memory.reported.clone());
         let mut reported = known.unwrap_or_default();
-        let is_news = |binding: &&Arc<Binding>| {
+        let is_unreported = |binding: &&Arc<Binding>| {
             let uid = binding.metadata.uid.as_ref();
             binding.metadata.deletion_timestamp.is_none()
                 && uid.is_none_or(|uid| !reported.contains(uid))
         };
-        let news: Vec<Arc<Binding>> = bindings.iter().filter(is_news).cloned().collect();
+        let unreported: Vec<Arc<Binding>> =
+            bindings.iter().filter(is_unreported).cloned().collect();
         let mut again = None;
-        let asks = !news.is_empty() || !self.world.runs.open(key).is_empty();
+        let asks = !unreported.is_empty() || !self.world.runs.open(key).is_empty();
         // The watch of bindings may be ahead of that of placements.
         if asks && !self.exists(key).await? {
             again = self.end_orphans(key).await?;
-            for binding in &news {
-                let news = left(key, binding);
-                kept(&news.reason);
-                self.world.observer.tell(&**binding, news);
+            for binding in &unreported {
+                let transition = left(key, binding);
+                kept(&transition.reason);
+                self.world.observer.record_event(&**binding, transition);
             }
-            reported.extend(news.iter().filter_map(|binding| binding.uid()));
+            reported.extend(unreported.iter().filter_map(|binding| binding.uid()));
         }
         reported.retain(|uid| {
             bindings

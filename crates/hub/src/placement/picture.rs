@@ -12,7 +12,7 @@ use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::{self, Missing, PlacementPlan};
 use windlass_plan::placement::runs::wants_latest;
 use windlass_plan::placement::status::{contents_shown, selected_before};
-use windlass_plan::placement::status_copy::trouble;
+use windlass_plan::placement::status_copy::problem;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::{Group, Groups};
@@ -25,7 +25,7 @@ use crate::observe::rolled_up;
 use crate::select::Known;
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
-const UNREADABLE_AGAIN: Duration = Duration::from_secs(60);
+const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
 /// How long an Addon may take to write its render before its placements report that they wait for it.
 const WRITING: Duration = Duration::from_secs(3);
 /// When to ask again for what the status should show if the API server did not answer.
@@ -39,7 +39,7 @@ impl Actor {
             let mut state = self.begin(placement);
             // Some bindings may be missing, so the runs wait.
             hold_runs(&mut state.picture);
-            state.timers.push(UNREADABLE_AGAIN);
+            state.timers.push(UNREADABLE_RETRY);
             self.keep_decision(&mut state, lasting(message)).await;
             return state;
         }
@@ -247,7 +247,7 @@ impl Actor {
 
     /// The resources that the placement selects, if its selectors are usable.
     async fn select(&self, placement: &Placement) -> Known {
-        if let Some(message) = trouble(placement, self.copied_to(placement).as_deref()) {
+        if let Some(message) = problem(placement, self.copied_to(placement).as_deref()) {
             return Known {
                 outcome: Err(SelectError::User(message)),
                 again: None,

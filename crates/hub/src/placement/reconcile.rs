@@ -23,7 +23,7 @@ use windlass_plan::placement::bindings;
 use windlass_plan::placement::picture::Writes;
 use windlass_plan::placement::plan::PlacementPlan;
 
-use super::actor::{Actor, REFUSED_AGAIN, until};
+use super::actor::{Actor, REFUSED_RETRY, until};
 use super::debounce::Debounce;
 use super::picture::lasting;
 use super::state::State;
@@ -127,7 +127,7 @@ impl Actor {
             }
             self.note_waiting(&state.picture, &plan.bindings.held);
             let policy = self.write_policy(&key, &plan.policy).await;
-            let policy = self.judged(&key, policy).await;
+            let policy = self.escalate_write_failure(&key, policy).await;
             policy.map_err(FailedWrite::Decision)?;
         }
         for step in &plan.runs.steps {
@@ -155,9 +155,9 @@ impl Actor {
         }
         let written = self.write_snapshots(snapshots).await;
         if written.is_ok() {
-            self.works(key);
+            self.reset_write_failures(key);
         }
-        match self.judged(key, written).await {
+        match self.escalate_write_failure(key, written).await {
             // The policy applies even if the content is too large to be stored.
             Err(ApiError::Rejected(why)) if state.picture.groups.newest().is_some() => {
                 Err(FailedWrite::Snapshot(why))
@@ -177,7 +177,7 @@ impl Actor {
         picture.overrides = overrides.await?;
         picture.snapshot_waits = true;
         picture.refused = self.refused(&key, Some(why), true);
-        state.timers.push(self.refused_again(&key));
+        state.timers.push(self.retry_after_refusal(&key));
         Ok(())
     }
 
@@ -189,7 +189,7 @@ impl Actor {
         }
         // If one binding is rejected, the others are still written.
         let written = self.write_bindings(&plan.bindings).await;
-        if let Err(error) = self.judged(&key, written).await {
+        if let Err(error) = self.escalate_write_failure(&key, written).await {
             self.refresh(&mut state.picture);
             self.refresh_runs(&mut state.picture);
             state.picture.writes = match &error {
@@ -213,7 +213,7 @@ impl Actor {
             .extend(wake_at.map(|at| until(at, state.picture.now)));
         // A snapshot that waits for its turn has not been written yet.
         if is_decided && state.failure.is_none() && self.pause(&key).is_none() {
-            self.works(&key);
+            self.reset_write_failures(&key);
         }
         Ok(self.next(&key, &state))
     }
@@ -224,7 +224,7 @@ impl Actor {
             Some(error) => Next::Backoff(error.retry_after()),
             // The status still has to report why nothing changes.
             None if state.is_rejected && !state.picture.status_waits => {
-                Next::Backoff(Some(self.refused_again(key)))
+                Next::Backoff(Some(self.retry_after_refusal(key)))
             }
             None => Next::Event.sooner(timer),
         }
@@ -252,7 +252,7 @@ impl Actor {
             Some(status) => self.write_status(&placement, status).await?,
             None => None,
         };
-        Ok(Some(again.unwrap_or(REFUSED_AGAIN)))
+        Ok(Some(again.unwrap_or(REFUSED_RETRY)))
     }
 
     /// Deletes the bindings of leaving clusters even if nothing else can be decided for the placement. Otherwise

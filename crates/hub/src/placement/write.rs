@@ -159,7 +159,7 @@ impl Actor {
                 gone.metadata.finalizers = None;
                 self.world.bindings.observe_deleted(&gone);
             }
-            Err(error) => tracing::debug!(%error, "the watch will tell of the deletion"),
+            Err(error) => tracing::debug!(%error, "the watch will report the deletion"),
         }
     }
 }

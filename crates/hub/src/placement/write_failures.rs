@@ -6,32 +6,32 @@ use std::time::Duration;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, clock};
 
-use super::actor::{Actor, REFUSED_AGAIN};
+use super::actor::{Actor, REFUSED_RETRY};
 
 /// How long writes may fail before the status reports it.
-const PATIENCE: Duration = Duration::from_secs(10);
+const FAILURE_GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Time between two attempts from then on.
-const FAILING_AGAIN: Duration = Duration::from_secs(5);
+const FAILING_RETRY: Duration = Duration::from_secs(5);
 /// Limit for the request that checks whether the server answers.
-const ANSWER: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Actor {
     /// Turns a temporary error into a rejection, which the status reports, if writes have kept failing while the
     /// server answers. Call it only once for each result, because it would mistake its own rejection for the
     /// server's.
-    pub(super) async fn judged<T>(
+    pub(super) async fn escalate_write_failure<T>(
         &self,
         placement: &ObjectKey,
         result: Result<T, ApiError>,
     ) -> Result<T, ApiError> {
         let Err(ApiError::Transient { message, .. }) = &result else {
             if matches!(result, Err(ApiError::Rejected(_))) {
-                self.works(placement);
+                self.reset_write_failures(placement);
             }
             return result;
         };
-        if !self.writer.gate().is_open() || !self.answers().await {
-            self.works(placement);
+        if !self.writer.gate().is_open() || !self.is_server_reachable().await {
+            self.reset_write_failures(placement);
             return result;
         }
         let now = clock::monotonic();
@@ -39,7 +39,7 @@ impl Actor {
             let mut memory = self.memory.entry(placement.clone()).or_default();
             *memory.failing_since.get_or_insert(now)
         };
-        if now.saturating_duration_since(since) < PATIENCE {
+        if now.saturating_duration_since(since) < FAILURE_GRACE_PERIOD {
             return result;
         }
         tracing::warn!(
@@ -51,16 +51,16 @@ impl Actor {
     }
 
     /// When to retry after a rejection: soon, if the same request can succeed later.
-    pub(super) fn refused_again(&self, placement: &ObjectKey) -> Duration {
+    pub(super) fn retry_after_refusal(&self, placement: &ObjectKey) -> Duration {
         let memory = self.memory.get(placement);
         match memory.and_then(|memory| memory.failing_since) {
-            Some(_) => FAILING_AGAIN,
-            None => REFUSED_AGAIN,
+            Some(_) => FAILING_RETRY,
+            None => REFUSED_RETRY,
         }
     }
 
     /// Resets the time since when writes have failed.
-    pub(super) fn works(&self, placement: &ObjectKey) {
+    pub(super) fn reset_write_failures(&self, placement: &ObjectKey) {
         if let Some(mut memory) = self.memory.get_mut(placement) {
             memory.failing_since = None;
         }
@@ -86,8 +86,8 @@ impl Actor {
         memory.refused.clone()
     }
 
-    async fn answers(&self) -> bool {
+    async fn is_server_reachable(&self) -> bool {
         let asked = self.writer.client().apiserver_version();
-        matches!(tokio::time::timeout(ANSWER, asked).await, Ok(Ok(_)))
+        matches!(tokio::time::timeout(PROBE_TIMEOUT, asked).await, Ok(Ok(_)))
     }
 }

@@ -10,7 +10,7 @@ use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{Condition, Time, labels};
-use windlass_plan::placement::waiting::{trouble, waiting};
+use windlass_plan::placement::waiting::{wait_reason, waiting};
 use windlass_plan::removal;
 use windlass_plan::removal::Fate;
 
@@ -119,8 +119,8 @@ fn leaving(
         },
     };
     let begun = binding.metadata.deletion_timestamp.is_some();
-    let waits_for = match trouble(binding).filter(|_| begun) {
-        Some(trouble) => trouble.to_owned(),
+    let waits_for = match wait_reason(binding).filter(|_| begun) {
+        Some(reason) => reason.to_owned(),
         None if member.is_some() && live.picture.unreachable.contains(cluster) => {
             format!("waiting for cluster {cluster} to be reachable")
         }

@@ -24,7 +24,7 @@ use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::cluster::is_push;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::placement::protection::{Protected, is_protected, manifests};
-use windlass_plan::placement::status_copy::{Target, target, trouble};
+use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::renders::{Listing, Renders};
@@ -50,7 +50,7 @@ const PAGE: u32 = 500;
 const MEMBER_AGENT: &str = "MemberAgent";
 
 /// The desired placement.
-pub struct Wish {
+pub struct Proposal {
     /// The placement as it would be. It has the metadata of the existing one, if there is one.
     pub placement: Placement,
     /// Whether the placement already exists.
@@ -63,12 +63,12 @@ pub struct Wish {
 ///
 /// # Errors
 /// The hub did not answer. A failed selection is part of the result.
-pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
-    let placement = wish.placement;
+pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiError> {
+    let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
     let clusters: Vec<Arc<MemberCluster>> = list(&Api::all(client.clone()), None).await?;
     let clusters = with_assumed_heartbeats(&clusters, clock::now());
-    let (groups, policies, bindings) = if wish.exists {
+    let (groups, policies, bindings) = if proposal.exists {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
         (
             Groups::of(&snapshots(client, &key, &label).await?),
@@ -78,7 +78,7 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
     } else {
         (Groups::default(), Vec::new(), Vec::new())
     };
-    let filter = wish.filter.with_renders(renders(client).await?);
+    let filter = proposal.filter.with_renders(renders(client).await?);
     let mut kept = None;
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
         Ok(found) => {
@@ -114,13 +114,13 @@ pub async fn read(client: &Client, wish: Wish) -> Result<HubState, ApiError> {
             clusters,
             unreachable,
             overrides,
-            runs: runs(client, &key, wish.exists).await?,
+            runs: runs(client, &key, proposal.exists).await?,
             kept,
             // The selection has just been listed.
             is_current: Some(true),
             ..picture
         },
-        exists: wish.exists,
+        exists: proposal.exists,
         selection,
         pending,
         meant,
@@ -249,7 +249,7 @@ async fn selected(
         return Ok(Err(SelectError::User(message)));
     }
     let copied_to = copied_to(client, placement).await?;
-    Ok(match trouble(placement, copied_to.as_deref()) {
+    Ok(match problem(placement, copied_to.as_deref()) {
         Some(message) => Err(SelectError::User(message)),
         None => select(client, key, placement, filter, groups).await,
     })
@@ -287,13 +287,13 @@ async fn select(
     filter: ApiFilter,
     groups: &Groups,
 ) -> Result<Selection, SelectError> {
-    let news = Arc::new(Notify::new());
-    let tell = Arc::clone(&news);
+    let changed = Arc::new(Notify::new());
+    let notifier = Arc::clone(&changed);
     let resources = Resources::with_filter(
         client.clone(),
         Discovery::new(client.clone()),
         filter,
-        Arc::new(move |_: &ObjectKey| tell.notify_one()),
+        Arc::new(move |_: &ObjectKey| notifier.notify_one()),
     );
     let until = clock::monotonic() + LONGEST;
     loop {
@@ -316,7 +316,7 @@ async fn select(
         };
         tokio::select! {
             biased;
-            () = news.notified() => {}
+            () = changed.notified() => {}
             () = clock::sleep_until(until) => {
                 return Err(SelectError::Api {
                     message: format!("{what} did not arrive within {} seconds", LONGEST.as_secs()),
@@ -343,7 +343,7 @@ async fn overrides(
         () = caches.wait_synced() => {
             let manifests = selection.manifests.iter();
             let objects = windlass_render::placed(manifests.map(|manifest| &manifest.object));
-            let (resolved, pending) = overrides.foresee(key, &objects, bindings, clusters);
+            let (resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
             let placed = Placed {
                 key: placement_key(key),
                 objects: Some(objects),

@@ -39,7 +39,7 @@ use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
 
 pub use self::deleting::{Deleting, Leaving, Outcome};
-pub use self::live::{Wish, read};
+pub use self::live::{Proposal, read};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
 use crate::caches::overrides::without_effect::Meant;
@@ -267,22 +267,22 @@ fn decide(
 ) -> (Option<Condition>, Option<Decided>) {
     let plan = plan::plan(&live.picture);
     let (_, reason) = verdict(&plan.schedule);
-    let mut said = vec![plan.schedule.message.clone()];
-    said.extend(selection.idle.iter().cloned());
+    let mut messages = vec![plan.schedule.message.clone()];
+    messages.extend(selection.idle.iter().cloned());
     let content = variants::content(live, &plan.latest, selection);
     let refused = content.manifests.iter();
-    said.extend(refused.filter_map(|manifest| {
+    messages.extend(refused.filter_map(|manifest| {
         let problem = manifest.problem.as_ref()?;
         Some(format!(
             "clusters will reject {}: {}",
             manifest.id, problem.message
         ))
     }));
-    said.extend(plan.schedule.trouble.iter().cloned());
+    messages.extend(plan.schedule.trouble.iter().cloned());
     let scheduling = Scheduling::Decided {
         fulfilled: plan.schedule.fulfilled,
         reason: reason.as_str(),
-        message: &said.join("; "),
+        message: &messages.join("; "),
     };
     let condition = scheduled(live, scheduling, now);
     let new = plan.snapshots.is_some_and(|plan| !plan.create.is_empty());

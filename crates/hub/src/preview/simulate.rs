@@ -26,7 +26,7 @@ use windlass_plan::placement::picture::Picture;
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.
-const MOST_LOOKS: usize = 3_000_000;
+const MAX_DECISIONS: usize = 3_000_000;
 
 /// Clusters that get nothing new, with the reason.
 pub type Broken = BTreeMap<String, Refusal>;
@@ -91,7 +91,7 @@ pub enum End {
 /// Simulates the rollout. Also returns the picture at its end.
 #[must_use]
 pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
-    let mut scene = Scene {
+    let mut simulation = Simulation {
         picture: live.picture.clone(),
         bindings: live.picture.bindings.iter().map(by_name).collect(),
         moved: live.picture.bindings.iter().map(|b| b.name_any()).collect(),
@@ -100,30 +100,30 @@ pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
     let mut rollout = Rollout::default();
     // Each iteration updates or settles a cluster, or passes the end of a waiting period.
     let clusters = live.picture.bindings.len() + live.picture.clusters.len();
-    let turns = 4 * clusters + 16;
-    for _ in 0..turns.min(MOST_LOOKS / clusters.max(1)) {
-        scene.picture.bindings = scene.bindings.values().cloned().collect();
-        let plan = plan::rollout(&scene.picture);
-        let step = changes(&scene.bindings, &plan);
+    let max_rounds = 4 * clusters + 16;
+    for _ in 0..max_rounds.min(MAX_DECISIONS / clusters.max(1)) {
+        simulation.picture.bindings = simulation.bindings.values().cloned().collect();
+        let plan = plan::rollout(&simulation.picture);
+        let step = changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
         }
-        scene.write_versions(&plan);
-        let moved = scene.carry_out(live, &plan.bindings);
-        let settled = scene.settle(live, &plan.latest, broken);
+        simulation.write_versions(&plan);
+        let moved = simulation.carry_out(live, &plan.bindings);
+        let settled = simulation.settle(live, &plan.latest, broken);
         if moved || settled {
             continue;
         }
         match plan.bindings.wake_at {
-            Some(at) if at > scene.picture.now => scene.picture.now = at,
+            Some(at) if at > simulation.picture.now => simulation.picture.now = at,
             _ => {
-                rollout.end = scene.end(live, &plan, broken);
-                return (rollout, scene.ended());
+                rollout.end = simulation.end(live, &plan, broken);
+                return (rollout, simulation.ended());
             }
         }
     }
     rollout.end = End::Unknown;
-    (rollout, scene.ended())
+    (rollout, simulation.ended())
 }
 
 /// What a plan changes on clusters, in the order of its writes.
@@ -170,7 +170,7 @@ fn differs(old: &Binding, next: &Binding) -> bool {
 }
 
 /// The hub's objects during the simulation.
-struct Scene {
+struct Simulation {
     /// All but its bindings is as it is now.
     picture: Picture,
     bindings: Bindings,
@@ -179,7 +179,7 @@ struct Scene {
     digests: Digests,
 }
 
-impl Scene {
+impl Simulation {
     /// Creates the snapshots in the plan. Old ones stay, because nothing depends on their deletion.
     fn write_versions(&mut self, plan: &PlacementPlan) {
         let created = plan.snapshots.iter().flat_map(|plan| &plan.create);

@@ -107,10 +107,10 @@ impl Pull {
             self.written.remove(key);
             return Ok(Delivered::Reported(reading));
         }
-        let patience = self.patience();
-        match waited.filter(|waited| *waited < patience) {
+        let answer_timeout = self.answer_timeout();
+        match waited.filter(|waited| *waited < answer_timeout) {
             Some(waited) if reading.failed.is_empty() => {
-                Ok(Delivered::Waits(patience.saturating_sub(waited)))
+                Ok(Delivered::Waits(answer_timeout.saturating_sub(waited)))
             }
             _ => {
                 self.written.remove(key);
@@ -128,7 +128,7 @@ impl Pull {
     }
 
     /// How long to wait for an answer.
-    fn patience(&self) -> Duration {
+    fn answer_timeout(&self) -> Duration {
         let usual = Duration::from_millis(self.usual.load(Ordering::Relaxed));
         (usual * SLOWER).clamp(ANSWER, LATE_ANSWER)
     }

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | a relevant object, namespace or CRD, or the state of a watch, has changed | the code that wakes the placement for it calls [`Kept::outdate`] first |
 //! | the selectors have changed | comparison |
-//! | the known kinds have changed | [`Discovery::news`](windlass_cluster::Discovery::news) has increased |
+//! | the known kinds have changed | [`Discovery::generation`](windlass_cluster::Discovery::generation) has increased |
 //! | a change that no watch reports, or the selection has failed | the selection expires |
 
 use std::collections::{BTreeSet, HashMap};
@@ -50,7 +50,7 @@ impl Known {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Basis {
     pub(super) selectors: Vec<ResourceSelectorTerm>,
-    pub(super) news: u64,
+    pub(super) discovery_generation: u64,
 }
 
 #[derive(Default)]
@@ -90,10 +90,12 @@ impl Kept {
     }
 
     /// Whether the last attempt could determine what a placement selects, with the kinds that are currently known.
-    pub(super) fn is_known(&self, placement: &ObjectKey, news: u64) -> bool {
+    pub(super) fn is_known(&self, placement: &ObjectKey, discovery_generation: u64) -> bool {
         let slots = self.slots.lock();
         let last = slots.get(placement).and_then(|slot| slot.last.as_ref());
-        last.is_some_and(|last| last.known.outcome.is_ok() && last.basis.news == news)
+        last.is_some_and(|last| {
+            last.known.outcome.is_ok() && last.basis.discovery_generation == discovery_generation
+        })
     }
 
     /// A selection starts. It may or may not see changes from now on.
@@ -172,14 +174,14 @@ mod tests {
 
     use super::*;
 
-    fn basis(kind: &str, news: u64) -> Basis {
+    fn basis(kind: &str, discovery_generation: u64) -> Basis {
         let selector = ResourceSelectorTerm {
             kind: kind.to_owned(),
             ..Default::default()
         };
         Basis {
             selectors: vec![selector],
-            news,
+            discovery_generation,
         }
     }
 

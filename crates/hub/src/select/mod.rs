@@ -95,7 +95,7 @@ struct Inner {
     settling: Mutex<Settling>,
     /// Number of selections so far.
     #[cfg(test)]
-    looks: std::sync::atomic::AtomicUsize,
+    selection_count: std::sync::atomic::AtomicUsize,
 }
 
 /// API groups whose kinds may be about to change.
@@ -130,7 +130,7 @@ impl Resources {
     ) -> Self {
         let filter = Arc::new(filter);
         let inner = Arc::new_cyclic(|weak: &Weak<Inner>| {
-            let (changed, news) = (weak.clone(), weak.clone());
+            let (changed, health_changed) = (weak.clone(), weak.clone());
             let watches = Watches::new(
                 client.clone(),
                 Arc::new(move |kind, change| {
@@ -139,7 +139,7 @@ impl Resources {
                     }
                 }),
                 Arc::new(move |kind| {
-                    if let Some(inner) = news.upgrade() {
+                    if let Some(inner) = health_changed.upgrade() {
                         inner.wake(inner.watches.users(kind));
                     }
                 }),
@@ -155,7 +155,7 @@ impl Resources {
                 stored: Stored::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
-                looks: Default::default(),
+                selection_count: Default::default(),
             }
         });
         Self { inner }
@@ -176,10 +176,10 @@ impl Resources {
         placed: Option<&str>,
     ) -> Known {
         let kept = &self.inner.kept;
-        let news = || self.inner.discovery.generation();
+        let discovery_generation = || self.inner.discovery.generation();
         let mut basis = Basis {
             selectors: selectors.to_vec(),
-            news: news(),
+            discovery_generation: discovery_generation(),
         };
         // Changes of an Addon's status do not invalidate the last selection.
         let is_lost = self.inner.filter.renders().none_lost(placement, placed);
@@ -192,7 +192,7 @@ impl Resources {
         let selection = self.select(placement, selectors, remembered, placed).await;
         if selection.is_err() {
             // The selection may itself have refreshed the discovery. The placement then selects again anyway.
-            basis.news = news();
+            basis.discovery_generation = discovery_generation();
         }
         let outcome = selection.map(Arc::new);
         kept.keep(placement, basis, outcome, clock::monotonic())
@@ -216,7 +216,7 @@ impl Resources {
         crate::observe::selects();
         #[cfg(test)]
         inner
-            .looks
+            .selection_count
             .fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         let terms = matcher::read(selectors).map_err(|why| {
             inner.watches.keep_only(placement, &HashSet::new());
@@ -324,7 +324,7 @@ impl Inner {
             for pause in SETTLING {
                 clock::sleep(pause).await;
                 let Some(inner) = weak.upgrade() else { return };
-                inner.look_again().await;
+                inner.requeue_outdated().await;
             }
             if let Some(inner) = weak.upgrade() {
                 let mut settling = inner.settling.lock();
@@ -341,9 +341,9 @@ impl Inner {
     /// Wakes the placements whose selection used other kinds than the server serves now. Placements that could not
     /// select do so again in any case, because the server may serve one version of a group before the list of all
     /// kinds contains it.
-    async fn look_again(&self) {
+    async fn requeue_outdated(&self) {
         self.discovery.refresh().await;
-        let news = self.discovery.generation();
+        let discovery_generation = self.discovery.generation();
         let groups = self.settling.lock().groups.clone();
         let interests = self.interests.lock();
         let mut woken: BTreeSet<ObjectKey> = groups
@@ -351,7 +351,7 @@ impl Inner {
             .flat_map(|group| interests.of_group(group))
             .collect();
         drop(interests);
-        woken.retain(|placement| !self.kept.is_known(placement, news));
+        woken.retain(|placement| !self.kept.is_known(placement, discovery_generation));
         self.wake(woken);
     }
 }
@@ -361,10 +361,10 @@ impl Inner {
 /// add no information to those CRDs.
 fn group_of<'a>(kind: &GroupVersionKind, change: &'a Change<Meta>) -> Option<&'a str> {
     let either = change.new.as_ref().or(change.old.as_ref())?;
-    let tells = *kind == crd_kind()
+    let defines_kinds = *kind == crd_kind()
         || (*kind == api_service_kind() && !either.labels().contains_key(AUTOMANAGED));
     // The names of both contain their group: widgets.example.com, v1.example.com.
-    let (_, group) = change.key.name.split_once('.').filter(|_| tells)?;
+    let (_, group) = change.key.name.split_once('.').filter(|_| defines_kinds)?;
     Some(group)
 }
 

@@ -297,8 +297,9 @@ impl<'a> Pass<'a> {
     fn require_synced(&self, crds_too: bool) -> Result<(), SelectError> {
         let (mut failing, mut waiting) = (BTreeMap::new(), BTreeSet::new());
         for (kind, cache) in &self.used {
-            let only_tells = *kind == api_service_kind() || (*kind == crd_kind() && !crds_too);
-            if only_tells && !self.selects(kind) {
+            let only_for_discovery =
+                *kind == api_service_kind() || (*kind == crd_kind() && !crds_too);
+            if only_for_discovery && !self.selects(kind) {
                 continue;
             }
             if self.absent.contains(kind) {
@@ -401,7 +402,7 @@ impl<'a> Pass<'a> {
             self.join(&kind_of(known), known);
         }
         self.join_services().await?;
-        self.look_past_failures(&kinds, whole).await;
+        self.handle_list_failures(&kinds, whole).await;
         self.require_synced(true)?;
         self.refuse_vanished(&kinds, whole)?;
         self.refuse_forgotten(&kinds, whole).await?;

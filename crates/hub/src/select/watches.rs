@@ -16,16 +16,16 @@ use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::local::CERTIFICATE;
 
 /// When a new watch is checked for the first time. Each further check waits twice as long.
-const FIRST_LOOK: Duration = Duration::from_millis(250);
-const LAST_LOOK: Duration = Duration::from_secs(30);
+const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// A watch that worked before counts as failing after this many failed checks in a row. A cache reports a failure for
 /// two minutes, so a smaller number would also report a short one.
 const LASTING: u32 = 5;
 
 /// Called for every change of an object of a kind.
 pub(super) type OnChange = Arc<dyn Fn(&GroupVersionKind, &Change<Meta>) + Send + Sync>;
-/// Called when the first list of a kind is complete, or has failed.
-pub(super) type OnNews = Arc<dyn Fn(&GroupVersionKind) + Send + Sync>;
+/// Called when the first list of a kind completes or fails, and when its watch fails or recovers.
+pub(super) type OnHealthChange = Arc<dyn Fn(&GroupVersionKind) + Send + Sync>;
 
 /// Whether a watch is reliable.
 pub(super) enum State {
@@ -52,25 +52,29 @@ impl State {
 pub(super) struct Watches {
     client: Client,
     on_change: OnChange,
-    on_news: OnNews,
+    on_health_change: OnHealthChange,
     running: Mutex<HashMap<GroupVersionKind, Watch>>,
 }
 
 struct Watch {
     resource: ApiResource,
     cache: Cache<Meta>,
-    news: JoinHandle<()>,
+    monitor: JoinHandle<()>,
     /// It worked before, but has been failing for a while.
     stale: Arc<AtomicBool>,
     users: BTreeSet<ObjectKey>,
 }
 
 impl Watches {
-    pub(super) fn new(client: Client, on_change: OnChange, on_news: OnNews) -> Self {
+    pub(super) fn new(
+        client: Client,
+        on_change: OnChange,
+        on_health_change: OnHealthChange,
+    ) -> Self {
         Self {
             client,
             on_change,
-            on_news,
+            on_health_change,
             running: Mutex::default(),
         }
     }
@@ -178,7 +182,7 @@ impl Watches {
     }
 
     fn start(&self, kind: &GroupVersionKind, resource: &ApiResource) -> Watch {
-        let (of, tell) = (kind.clone(), Arc::clone(&self.on_change));
+        let (of, notify) = (kind.clone(), Arc::clone(&self.on_change));
         let options = CacheOptions {
             // Annotations can be larger than all other metadata.
             trim: Some(|meta: &mut Meta| {
@@ -186,25 +190,25 @@ impl Watches {
                 let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));
                 meta.metadata.annotations = of_certificate.map(|entry| BTreeMap::from([entry]));
             }),
-            on_change: Arc::new(move |change: &Change<Meta>| tell(&of, change)),
+            on_change: Arc::new(move |change: &Change<Meta>| notify(&of, change)),
             ..CacheOptions::default()
         };
         let config = watcher::Config::default();
         let cache =
             Cache::start_metadata("selected", &self.client, resource, None, config, options);
-        let (of, tell) = (kind.clone(), Arc::clone(&self.on_news));
+        let (of, notify) = (kind.clone(), Arc::clone(&self.on_health_change));
         let stale = Arc::<AtomicBool>::default();
-        let news = {
+        let monitor = {
             let (cache, stale) = (cache.clone(), Arc::clone(&stale));
             clock::spawn("selected-news", async move {
-                first_news(&cache, || tell(&of)).await;
-                later_news(&cache, &stale, || tell(&of)).await;
+                monitor_first_list(&cache, || notify(&of)).await;
+                monitor_watch(&cache, &stale, || notify(&of)).await;
             })
         };
         Watch {
             resource: resource.clone(),
             cache,
-            news,
+            monitor,
             stale,
             users: BTreeSet::new(),
         }
@@ -223,15 +227,15 @@ impl Watch {
     /// Returns its users.
     fn end(self) -> BTreeSet<ObjectKey> {
         self.cache.stop();
-        self.news.abort();
+        self.monitor.abort();
         self.users
     }
 }
 
 /// Reports once if the first list fails, and when it is complete. A cache does not report its failures, so this
 /// checks it until one of the two is known.
-async fn first_news(cache: &Cache<Meta>, tell: impl Fn()) {
-    let mut pause = FIRST_LOOK;
+async fn monitor_first_list(cache: &Cache<Meta>, notify: impl Fn()) {
+    let mut pause = MIN_CHECK_INTERVAL;
     loop {
         tokio::select! {
             biased;
@@ -239,20 +243,20 @@ async fn first_news(cache: &Cache<Meta>, tell: impl Fn()) {
             () = clock::sleep(pause) => {}
         }
         if cache.failure().is_some() && !cache.is_synced() {
-            tell();
+            notify();
             cache.wait_synced().await;
             break;
         }
-        pause = LAST_LOOK.min(pause * 2);
+        pause = MAX_CHECK_INTERVAL.min(pause * 2);
     }
-    tell();
+    notify();
 }
 
 /// Reports when a working watch has been failing for a while, and when it works again.
-async fn later_news(cache: &Cache<Meta>, stale: &AtomicBool, tell: impl Fn()) {
+async fn monitor_watch(cache: &Cache<Meta>, stale: &AtomicBool, notify: impl Fn()) {
     let mut failures = 0;
     loop {
-        clock::sleep(LAST_LOOK).await;
+        clock::sleep(MAX_CHECK_INTERVAL).await;
         failures = if cache.failure().is_some() {
             failures + 1
         } else {
@@ -260,7 +264,7 @@ async fn later_news(cache: &Cache<Meta>, stale: &AtomicBool, tell: impl Fn()) {
         };
         let is_stale = failures >= LASTING;
         if stale.swap(is_stale, Ordering::Relaxed) != is_stale {
-            tell();
+            notify();
         }
     }
 }

@@ -97,7 +97,7 @@ impl Terms {
 
 /// The status after a delivery that failed for a temporary reason; none if the status stays as it is.
 #[must_use]
-pub fn trouble(
+pub fn after_transient_error(
     binding: &Binding,
     digest: Digest,
     why: &str,
@@ -125,6 +125,18 @@ pub fn trouble(
     status.processing_since = synced.processing_since;
     status.processing_digest = synced.processing_digest;
     Some(status)
+}
+
+/// The former name of [`after_transient_error`].
+#[deprecated(note = "use `after_transient_error`")]
+#[must_use]
+pub fn trouble(
+    binding: &Binding,
+    digest: Digest,
+    why: &str,
+    terms: &Terms,
+) -> Option<BindingStatus> {
+    after_transient_error(binding, digest, why, terms)
 }
 
 /// How long a placement's clusters may take; none: without a limit.
@@ -191,22 +203,22 @@ mod tests {
         let (old, new) = (Digest::of_bytes(b"old"), Digest::of_bytes(b"new"));
         let mut binding = binding(old, Status::True);
         let before = binding.status.clone().unwrap();
-        let first = trouble(&binding, new, "503", &terms(10, 10)).unwrap();
+        let first = after_transient_error(&binding, new, "503", &terms(10, 10)).unwrap();
         assert_eq!(first.conditions, before.conditions, "nothing was learnt");
         assert_eq!(first.observed_digest, before.observed_digest);
         assert!(running_since(&first, new).is_some(), "the clock runs");
         binding.status = Some(first.clone());
         for (now, heard) in [(50, 50), (200, 60)] {
             // It may be unreachable without anybody having noticed yet.
-            let again = trouble(&binding, new, "503", &terms(now, heard)).unwrap();
+            let again = after_transient_error(&binding, new, "503", &terms(now, heard)).unwrap();
             assert_eq!(again, first, "no write");
         }
-        let late = trouble(&binding, new, "503", &terms(110, 110)).unwrap();
+        let late = after_transient_error(&binding, new, "503", &terms(110, 110)).unwrap();
         let (reason, message) = said(&late, Stage::WorkSynchronized);
         assert_eq!(reason, "Timeout");
         assert!(message.contains("503"), "{message}");
         binding.status = Some(late.clone());
-        let again = trouble(&binding, new, "503", &terms(300, 300)).unwrap();
+        let again = after_transient_error(&binding, new, "503", &terms(300, 300)).unwrap();
         assert_eq!(again, late, "no write");
     }
 
@@ -214,18 +226,24 @@ mod tests {
     fn what_was_said_holds_while_a_cluster_is_in_trouble() {
         let digest = Digest::of_bytes(b"same");
         let ready = binding(digest, Status::True);
-        assert_eq!(trouble(&ready, digest, "503", &terms(500, 500)), None);
+        assert_eq!(
+            after_transient_error(&ready, digest, "503", &terms(500, 500)),
+            None
+        );
         let mut waits = binding(digest, Status::False);
         let mut synced = waits.status.clone().unwrap();
         terms(10, 10).time(&waits, Some(digest), &mut synced);
         waits.status = Some(synced);
-        let soon = trouble(&waits, digest, "503", &terms(50, 50));
+        let soon = after_transient_error(&waits, digest, "503", &terms(50, 50));
         assert_eq!(soon, waits.status, "no write");
-        let late = trouble(&waits, digest, "503", &terms(110, 110)).unwrap();
+        let late = after_transient_error(&waits, digest, "503", &terms(110, 110)).unwrap();
         let (reason, message) = said(&late, Stage::Available);
         assert_eq!(reason, "Timeout");
         assert!(message.ends_with(": soon"), "{message}");
         waits.status = Some(late);
-        assert_eq!(trouble(&waits, digest, "503", &terms(300, 300)), None);
+        assert_eq!(
+            after_transient_error(&waits, digest, "503", &terms(300, 300)),
+            None
+        );
     }
 }

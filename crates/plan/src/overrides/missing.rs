@@ -8,7 +8,7 @@ use super::version::Version;
 
 /// Why a version has no snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Trouble {
+pub enum StoreFailure {
     /// No problem is known: the snapshot is about to be created.
     #[default]
     None,
@@ -18,13 +18,17 @@ pub enum Trouble {
     Refused(String),
 }
 
+/// The former name of [`StoreFailure`].
+#[deprecated(note = "use `StoreFailure`")]
+pub type Trouble = StoreFailure;
+
 /// An override whose current version has no snapshot yet.
 #[derive(Clone, Debug)]
 pub struct Pending {
     /// The snapshot that has not been created yet.
     pub version: Version,
     /// Why there is no snapshot.
-    pub trouble: Trouble,
+    pub trouble: StoreFailure,
 }
 
 impl Pending {
@@ -40,12 +44,12 @@ impl fmt::Display for Pending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let of = self.of();
         match &self.trouble {
-            Trouble::None => write!(f, "waiting for the current version of {of} to be stored"),
-            Trouble::ForNow(why) => write!(
+            StoreFailure::None => write!(f, "waiting for the current version of {of} to be stored"),
+            StoreFailure::ForNow(why) => write!(
                 f,
                 "waiting for the current version of {of}, which can't be stored yet: {why}"
             ),
-            Trouble::Refused(why) => write!(
+            StoreFailure::Refused(why) => write!(
                 f,
                 "the current version of {of} can't be stored, so the clusters that it would change stay as they \
                  are: {why}"

@@ -11,13 +11,13 @@ use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
 use windlass_render::{Cluster, Override, PlacementKey, effects};
 
-use super::missing::{Missing, Pending, Trouble};
+use super::missing::{Missing, Pending, StoreFailure};
 use super::permission::Effect;
 use super::version::Version;
 use crate::owner::named_by;
 
 /// Maximum number of versions without a snapshot that messages name.
-const TOLD: usize = 5;
+const MAX_NAMED_VERSIONS: usize = 5;
 
 /// The key of a placement, for rendering.
 #[must_use]
@@ -187,11 +187,11 @@ impl Resolved {
             .pending
             .iter()
             .filter(concerns)
-            .take(TOLD + 1)
+            .take(MAX_NAMED_VERSIONS + 1)
             .map(Pending::to_string)
             .collect();
-        if notes.len() > TOLD {
-            notes.truncate(TOLD);
+        if notes.len() > MAX_NAMED_VERSIONS {
+            notes.truncate(MAX_NAMED_VERSIONS);
             notes.push("more overrides can't be stored yet".to_owned());
         }
         notes
@@ -215,8 +215,8 @@ impl Resolved {
             .find(|earlier| earlier.parent() == parent && effect(earlier) == wanted);
         match (same, &pending.trouble) {
             (Some(earlier), _) => Instead::Named(earlier),
-            (None, Trouble::Refused(_)) => Instead::Named(&pending.version),
-            (None, Trouble::None | Trouble::ForNow(_)) => Instead::Waits,
+            (None, StoreFailure::Refused(_)) => Instead::Named(&pending.version),
+            (None, StoreFailure::None | StoreFailure::ForNow(_)) => Instead::Waits,
         }
     }
 

@@ -33,7 +33,7 @@ impl Version {
     /// Key of the override, from the name of the snapshot, because labels can be edited.
     #[must_use]
     pub fn parent(&self) -> ObjectKey {
-        self.parted().0
+        self.parts().0
     }
 
     /// Kind and key of the override.
@@ -50,14 +50,14 @@ impl Version {
     /// would swap places whenever an override is edited.
     #[must_use]
     pub fn precedence(&self) -> impl Ord + use<> {
-        self.parted()
+        self.parts()
     }
 
     /// Key of the override, and the index.
-    fn parted(&self) -> (ObjectKey, u64) {
+    fn parts(&self) -> (ObjectKey, u64) {
         let key = self.key();
-        let parted = key.name.rsplit_once('-');
-        match parted.and_then(|(name, index)| Some((name, index.parse().ok()?))) {
+        let parts = key.name.rsplit_once('-');
+        match parts.and_then(|(name, index)| Some((name, index.parse().ok()?))) {
             Some((name, index)) => (ObjectKey::namespaced(&key.namespace, name), index),
             None => (key, 0),
         }

@@ -46,7 +46,7 @@ pub struct Desired<'a> {
     pub latest: &'a LatestSnapshot,
 }
 
-/// What all functions here go by.
+/// The inputs that all functions in this module share.
 struct Inputs<'a> {
     picture: &'a Picture,
     desired: &'a Desired<'a>,
@@ -471,7 +471,7 @@ fn retarget(
     permission::grant(binding, effect);
 }
 
-/// Names of the bindings that use the latest snapshot but lack something else that a rollout brings: overrides and,
+/// Names of the bindings that use the latest snapshot but lack something else that a rollout updates: overrides and,
 /// unless the current strategy is unknown, the apply strategy.
 #[must_use]
 pub fn behind(

@@ -1,4 +1,4 @@
-//! Update runs and evictions of a placement that are not over.
+//! Update runs and evictions of a placement that have not finished.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,22 +11,22 @@ use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
 
 use crate::overrides::resolved::Resolved;
 
-/// An update run that is not over.
+/// An update run that has not finished.
 #[derive(Clone, Debug)]
 pub struct OpenRun {
     /// The run.
     pub run: Arc<UpdateRun>,
-    /// The approval requests that matter for it.
+    /// The approval requests that apply to it.
     pub requests: Vec<Arc<ApprovalRequest>>,
     /// Its strategy, if that exists and the run still has to read it.
     pub strategy: Option<UpdateStrategy>,
-    /// What overrides do to the snapshot that it names; none: it rolls out the latest one.
+    /// The overrides for the snapshot that it names; none if it rolls out the latest one.
     pub overrides: Option<Resolved>,
     /// It takes no step now, because its status can't be written.
     pub is_stuck: bool,
 }
 
-/// The evictions of a placement that are not over, and what decides about them.
+/// The evictions of a placement that have not finished, and the facts needed to decide them.
 #[derive(Clone, Debug, Default)]
 pub struct OpenEvictions {
     /// The evictions.

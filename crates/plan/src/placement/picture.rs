@@ -1,4 +1,4 @@
-//! Everything that is known of a placement at one moment.
+//! Everything that is known about a placement at one moment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,16 +24,16 @@ use crate::snapshots::Groups;
 /// Number of snapshots kept if the placement does not set it.
 const DEFAULT_HISTORY: i32 = 10;
 
-/// See the module. The hub reads it once per reconcile, `windlass plan` once per call; all decisions go by it.
+/// The input of all decisions about a placement. The hub reads it once per reconcile, `windlass plan` once per call.
 #[derive(Clone, Debug)]
 pub struct Picture {
     /// The placement.
     pub placement: Arc<Placement>,
-    /// Why it is unknown what it selects, if it is.
+    /// Why the selection is unknown, if it is.
     pub unselected: Option<SelectError>,
-    /// What it selects, in order.
+    /// The selected resources, in order.
     pub manifests: Vec<Arc<Manifest>>,
-    /// Hash of what it selects, as its snapshot has it or will have it.
+    /// Hash of the selected resources, as its snapshot has it or will have it.
     pub hash: Digest,
     /// Messages about the selection: selectors that match nothing, and kinds that can't be listed.
     pub idle: Vec<String>,
@@ -65,21 +65,21 @@ pub struct Picture {
     pub unreachable: BTreeSet<String>,
     /// Clusters that have not answered this process yet.
     pub unanswered: BTreeSet<String>,
-    /// What overrides do to what the latest snapshot holds.
+    /// The overrides for the resources in the latest snapshot.
     pub overrides: Resolved,
     /// Names of the resource snapshots that update runs need.
     pub pinned: BTreeSet<String>,
-    /// Under strategy External, names of those that update runs have brought to clusters.
+    /// Under strategy External, names of those that update runs have rolled out to clusters.
     pub brought: BTreeSet<String>,
-    /// Its update runs that are not over.
+    /// Its unfinished update runs.
     pub runs: Vec<OpenRun>,
-    /// Its evictions that are not over, and their budget.
+    /// Its unfinished evictions, and their budget.
     pub evictions: OpenEvictions,
     /// Whether bindings can be written.
     pub writes: Writes,
     /// A status was written a moment ago: the next one waits.
     pub status_waits: bool,
-    /// What a status shows while clusters have different versions.
+    /// The form of the status while clusters have different versions.
     pub status_form: StatusForm,
     /// The time.
     pub now: Timestamp,
@@ -98,7 +98,7 @@ pub enum Writes {
 }
 
 impl Picture {
-    /// Of a placement of which nothing else is known.
+    /// A picture that contains only the placement.
     #[must_use]
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {
         Self {

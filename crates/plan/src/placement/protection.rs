@@ -41,7 +41,7 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
         && cluster.metadata.deletion_timestamp.is_none()
 }
 
-/// What to place.
+/// The resources to place.
 pub struct Protected {
     /// The objects that the selectors find.
     pub found: Arc<Selection>,

@@ -52,7 +52,7 @@ pub struct RunFacts<'a> {
 }
 
 impl<'a> RunFacts<'a> {
-    /// Of a placement whose clusters are selected. `policy_snapshot`: the name of the latest one.
+    /// For a placement whose clusters are selected. `policy_snapshot`: the name of the latest one.
     #[must_use]
     pub fn decided(
         picture: &'a Picture,
@@ -74,7 +74,7 @@ impl<'a> RunFacts<'a> {
         }
     }
 
-    /// Of a placement whose selection is unknown: content and clusters of its runs are fixed, so stopping a run,
+    /// For a placement whose selection is unknown: content and clusters of its runs are fixed, so stopping a run,
     /// approving it or rolling it back does not depend on a broken selector. None if nothing was decided before.
     #[must_use]
     pub fn undecided(
@@ -101,7 +101,7 @@ impl<'a> RunFacts<'a> {
         })
     }
 
-    /// Index of the snapshot that a run brings, if that exists.
+    /// Index of the snapshot that a run rolls out, if that exists.
     #[must_use]
     pub fn index_for(&self, run: &UpdateRun) -> Option<u64> {
         match named_index(run) {
@@ -142,7 +142,7 @@ pub fn is_final(why: &SelectError) -> bool {
     !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_))
 }
 
-/// The snapshot index in a run's spec; none: the run brings the latest snapshot.
+/// The snapshot index in a run's spec; none: the run rolls out the latest snapshot.
 #[must_use]
 pub fn named_index(run: &UpdateRun) -> Option<&str> {
     let index = run.spec.resource_snapshot_index.as_deref();
@@ -164,7 +164,7 @@ pub struct Views<'a> {
 }
 
 impl<'a> Views<'a> {
-    /// Made once for all runs.
+    /// Builds the views once for all runs.
     #[must_use]
     pub fn of(facts: &'a RunFacts<'a>) -> Self {
         Self {
@@ -175,7 +175,7 @@ impl<'a> Views<'a> {
         }
     }
 
-    /// Initializes a run, or says what it waits for. `overrides` are about the snapshot that it brings.
+    /// Initializes a run, or says what it waits for. `overrides` apply to the snapshot that it rolls out.
     #[must_use]
     pub fn initialize(
         &self,
@@ -311,7 +311,7 @@ pub fn unfulfilled(run: &UpdateRun, facts: &RunFacts<'_>) -> Option<String> {
     (!is_strict).then(|| format!("Waiting for the placement's policy to be fulfilled: {why}"))
 }
 
-/// The spec of a binding to a cluster, as far as overrides go.
+/// The override fields of the spec of a cluster's binding.
 #[must_use]
 pub fn on(cluster: &str) -> BindingSpec {
     BindingSpec {
@@ -357,7 +357,7 @@ pub fn bindings_for_runs<'a>(facts: &RunFacts<'a>) -> Vec<RunBinding<'a>> {
                 _ if lag(binding) != 0 => Readiness::InProgress,
                 reported => reported,
             },
-            why: first_trouble(binding, fresh),
+            why: first_unmet_condition(binding, fresh),
         }
     };
     live.iter().map(&mut view).collect()
@@ -383,7 +383,7 @@ pub fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
 }
 
 /// The first condition about the current version that is not True.
-pub fn first_trouble(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+pub fn first_unmet_condition(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
     let stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
     stages
         .filter_map(|stage| freshness::condition(binding, fresh, stage))

@@ -16,8 +16,9 @@ use super::open::OpenRun;
 use super::picture::Picture;
 use super::run_facts::is_final;
 pub use super::run_facts::{
-    RunFacts, Views, bindings_for_runs, ended, first_trouble, grace, is_initialized_by, lists,
-    members, named_index, on, unfit, unfulfilled, unknown_strategy, unresolved, wants_latest,
+    RunFacts, Views, bindings_for_runs, ended, first_unmet_condition, grace, is_initialized_by,
+    lists, members, named_index, on, unfit, unfulfilled, unknown_strategy, unresolved,
+    wants_latest,
 };
 use crate::overrides::permission;
 use crate::selection::error::SelectError;
@@ -40,9 +41,9 @@ pub struct RunsPlan {
 /// The next step of an update run.
 #[derive(Debug)]
 pub struct RunStep {
-    /// The run as it is.
+    /// The run before this step.
     pub run: Arc<UpdateRun>,
-    /// What changes.
+    /// The changes of this step.
     pub plan: RunPlan,
     /// Name of the run that takes over. It starts only after this step is written.
     pub taken_over_by: Option<String>,
@@ -115,7 +116,7 @@ pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
     plan
 }
 
-/// Whether more is to do after a step, if nothing but the run's status changes. The end of a run releases snapshots,
+/// Whether work remains after a step in which only the run's status changes. The end of a run releases snapshots,
 /// and may let another run start.
 fn has_next_step(views: &Views<'_>, open: &OpenRun, step: &RunPlan) -> bool {
     if open.run.status.as_ref() == Some(&step.status) {
@@ -170,7 +171,7 @@ fn initialize(views: &Views<'_>, plan: &mut RunsPlan) {
     }
 }
 
-/// The runs that are not over after the steps of a plan.
+/// The runs that are unfinished after the steps of a plan.
 fn after(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
     let mut runs: Vec<Arc<UpdateRun>> = picture.runs.iter().map(|open| open.run.clone()).collect();
     for step in &plan.steps {

@@ -199,26 +199,26 @@ impl<'a> Contents<'a> {
     }
 }
 
-/// What a status reports beside the picture.
+/// The inputs of a status that are not in the picture.
 #[derive(Clone, Copy)]
 pub struct Outcome<'a> {
-    /// What scheduling came to.
+    /// The result of scheduling.
     pub scheduling: Scheduling<'a>,
-    /// While that is not done: the generation that what is in force was decided for, if anything is.
+    /// While scheduling is incomplete: the generation of the decisions that still apply, if any.
     pub in_force: Option<i64>,
     /// Its decisions, selected and not.
     pub decisions: &'a [ClusterDecision],
-    /// Name of the latest policy snapshot; none: the bindings of every one count.
+    /// Name of the latest policy snapshot; if none, the bindings of all policy snapshots count.
     pub policy_snapshot: Option<&'a str>,
     /// Names of the bindings that are held back.
     pub held: &'a BTreeSet<String>,
     /// The latest snapshot.
     pub latest: &'a LatestSnapshot,
-    /// What is in the latest snapshot.
+    /// The resources in the latest snapshot.
     pub resources: &'a [ResourceIdentifier],
-    /// What is in other snapshots that all clusters may share.
+    /// The resources in other snapshots that all clusters may share.
     pub others: &'a HashMap<String, Vec<ResourceIdentifier>>,
-    /// What External shows while clusters disagree.
+    /// The form of the status under strategy External while clusters have different versions.
     pub status_form: StatusForm,
     /// Name of the update run that rolls out at present, if one does.
     pub run: Option<&'a str>,

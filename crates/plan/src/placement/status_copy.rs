@@ -42,7 +42,7 @@ pub fn target(placement: &Placement) -> Target<'_> {
 /// Why the copy of the status prevents acting on a placement's selectors. `copied` is the namespace that already has
 /// a copy.
 #[must_use]
-pub fn trouble(placement: &Placement, copied: Option<&str>) -> Option<String> {
+pub fn problem(placement: &Placement, copied: Option<&str>) -> Option<String> {
     let wanted = match target(placement) {
         Target::None => return None,
         Target::Namespace(name) => name,
@@ -64,6 +64,13 @@ pub fn trouble(placement: &Placement, copied: Option<&str>) -> Option<String> {
         "the status is reported in namespace {known} and can't move to {wanted}; select {known} again, or create \
          another placement"
     ))
+}
+
+/// The former name of [`problem`].
+#[deprecated(note = "use `problem`")]
+#[must_use]
+pub fn trouble(placement: &Placement, copied: Option<&str>) -> Option<String> {
+    problem(placement, copied)
 }
 
 /// The content of the copy: all but the condition that reports the copy itself.
@@ -117,7 +124,7 @@ mod tests {
             let mut placement = placement(&selectors, "");
             assert_eq!(target(&placement), expected, "{selectors}");
             assert_eq!(
-                trouble(&placement, None).is_some(),
+                problem(&placement, None).is_some(),
                 expected == Target::Unclear
             );
             placement.spec.status_reporting_scope = None;
@@ -136,7 +143,7 @@ mod tests {
             ("", Some("api"), Some("namespace api")),
             ("api", None, Some("namespace api")),
         ] {
-            let stated = trouble(&placement(&json!([namespace("web")]), selected), copied);
+            let stated = problem(&placement(&json!([namespace("web")]), selected), copied);
             match expected {
                 None => assert_eq!(stated, None),
                 Some(words) => assert!(stated.unwrap().contains(words)),

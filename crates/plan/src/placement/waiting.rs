@@ -16,7 +16,7 @@ use crate::removal;
 /// How many clusters are named in the message.
 const NAMED: usize = 5;
 
-/// What is reported for a cluster that has not reported anything yet.
+/// The wait reason of a cluster that has not reported anything yet.
 const REMOVING: &str = "removing";
 
 /// Why the deletion of a protected placement does not continue.
@@ -45,14 +45,14 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         .map(|binding| {
             (
                 binding.spec.target_cluster.as_str(),
-                trouble(binding).unwrap_or(REMOVING),
+                wait_reason(binding).unwrap_or(REMOVING),
             )
         })
         .collect();
     let named: Vec<String> = waits
         .iter()
         .take(NAMED)
-        .map(|(cluster, trouble)| format!("{cluster} ({trouble})"))
+        .map(|(cluster, reason)| format!("{cluster} ({reason})"))
         .collect();
     let more = waits.len().saturating_sub(NAMED);
     let tail = if more > 0 {
@@ -90,8 +90,15 @@ fn is_routine(binding: &Binding) -> bool {
 }
 
 /// What the removal of a binding waits for.
-pub fn trouble(binding: &Binding) -> Option<&str> {
+pub fn wait_reason(binding: &Binding) -> Option<&str> {
     removal(binding).map(|condition| condition.message.as_str())
+}
+
+/// The former name of [`wait_reason`].
+#[deprecated(note = "use `wait_reason`")]
+#[must_use]
+pub fn trouble(binding: &Binding) -> Option<&str> {
+    wait_reason(binding)
 }
 
 fn removal(binding: &Binding) -> Option<&Condition> {

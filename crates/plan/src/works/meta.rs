@@ -116,7 +116,7 @@ pub fn trim(work: &mut WorkMeta) {
     };
     status.conditions.shrink_to_fit();
     if let Some(list) = &mut status.manifest_conditions {
-        list.retain(is_news);
+        list.retain(needs_reporting);
         list.shrink_to_fit();
     }
     status.manifest_conditions.take_if(|list| list.is_empty());
@@ -133,7 +133,7 @@ fn trim_marks(work: &mut WorkMeta) {
     }
 }
 
-fn is_news(manifest: &ManifestCondition) -> bool {
+fn needs_reporting(manifest: &ManifestCondition) -> bool {
     manifest.drift_details.is_some()
         || manifest.diff_details.is_some()
         || manifest.back_reported_status.is_some()

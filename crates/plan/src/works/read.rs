@@ -89,7 +89,7 @@ pub struct Reading {
 
 /// The state of a Work for one condition.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Stand {
+enum WorkState {
     Missing,
     Bad,
     Good,
@@ -120,14 +120,14 @@ pub fn read(seen: &[Seen<'_>], report_diff: bool) -> Reading {
 
 fn read_applied(seen: &[Seen<'_>]) -> Reading {
     let mut reading = Reading::default();
-    let stands = stands(seen, Stage::Applied);
-    reading.is_complete = !stands.contains(&Stand::Missing);
-    if let Some(message) = worst(seen, &stands, Stand::Bad, "not applied") {
+    let states = states(seen, Stage::Applied);
+    reading.is_complete = !states.contains(&WorkState::Missing);
+    if let Some(message) = worst(seen, &states, WorkState::Bad, "not applied") {
         reading.failed = failed(seen, &[Stage::Applied, Stage::Available]);
         reading.drifted = drifted(seen);
         reading.diffed = diffed(seen);
         let message = detail(&reading.failed, message, "applied");
-        reading.tell(
+        reading.add_condition(
             Stage::Applied,
             Status::False,
             Reason::NotAllWorkHaveBeenApplied,
@@ -137,11 +137,11 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
     }
     if let Some(message) = worst(
         seen,
-        &stands,
-        Stand::Missing,
+        &states,
+        WorkState::Missing,
         "not reported by the agent yet",
     ) {
-        reading.tell(
+        reading.add_condition(
             Stage::Applied,
             Status::False,
             Reason::ApplyInProgress,
@@ -150,7 +150,7 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
         return reading;
     }
     let message = format!("All {} Work(s) are applied", seen.len());
-    reading.tell(
+    reading.add_condition(
         Stage::Applied,
         Status::True,
         Reason::AllWorkHaveBeenApplied,
@@ -162,11 +162,11 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
 }
 
 fn available(seen: &[Seen<'_>], reading: &mut Reading) {
-    let stands = stands(seen, Stage::Available);
-    if let Some(message) = worst(seen, &stands, Stand::Bad, "not available") {
+    let states = states(seen, Stage::Available);
+    if let Some(message) = worst(seen, &states, WorkState::Bad, "not available") {
         reading.failed = failed(seen, &[Stage::Available]);
         let message = detail(&reading.failed, message, "available");
-        reading.tell(
+        reading.add_condition(
             Stage::Available,
             Status::False,
             Reason::NotAllWorkAreAvailable,
@@ -175,9 +175,9 @@ fn available(seen: &[Seen<'_>], reading: &mut Reading) {
         return;
     }
     let text = "applied, but their availability is not reported yet";
-    if let Some(message) = worst(seen, &stands, Stand::Missing, text) {
+    if let Some(message) = worst(seen, &states, WorkState::Missing, text) {
         reading.is_complete = false;
-        reading.tell(
+        reading.add_condition(
             Stage::Available,
             Status::False,
             Reason::NotAllWorkAreAvailable,
@@ -202,24 +202,24 @@ fn available(seen: &[Seen<'_>], reading: &mut Reading) {
             "All objects are available".to_owned(),
         ),
     };
-    reading.tell(Stage::Available, Status::True, reason, message);
+    reading.add_condition(Stage::Available, Status::True, reason, message);
 }
 
 fn read_diffs(seen: &[Seen<'_>]) -> Reading {
-    let stands = stands(seen, Stage::DiffReported);
+    let states = states(seen, Stage::DiffReported);
     let mut reading = Reading {
-        is_complete: !stands.contains(&Stand::Missing),
+        is_complete: !states.contains(&WorkState::Missing),
         ..Reading::default()
     };
     let (status, reason, message) =
-        if let Some(message) = worst(seen, &stands, Stand::Bad, "not completely compared") {
+        if let Some(message) = worst(seen, &states, WorkState::Bad, "not completely compared") {
             let failed = failed(seen, &[Stage::DiffReported]);
             let message = detail(&failed, message, "compared");
             (Status::False, Reason::NotAllWorkHaveDiffReported, message)
         } else if let Some(message) = worst(
             seen,
-            &stands,
-            Stand::Missing,
+            &states,
+            WorkState::Missing,
             "not reported by the agent yet",
         ) {
             (Status::False, Reason::DiffReportInProgress, message)
@@ -231,7 +231,7 @@ fn read_diffs(seen: &[Seen<'_>]) -> Reading {
             };
             (Status::True, Reason::AllWorkHaveDiffReported, message)
         };
-    reading.tell(Stage::DiffReported, status, reason, message);
+    reading.add_condition(Stage::DiffReported, status, reason, message);
     reading
 }
 
@@ -290,19 +290,19 @@ impl Reading {
         }
     }
 
-    fn tell(&mut self, stage: Stage, status: Status, reason: Reason, message: String) {
+    fn add_condition(&mut self, stage: Stage, status: Status, reason: Reason, message: String) {
         self.conditions.push((stage, status, reason, message));
     }
 }
 
-fn stands(seen: &[Seen<'_>], stage: Stage) -> Vec<Stand> {
-    let stand = |work: &Seen<'_>| match work.condition(stage).map(status) {
-        Some(Status::True) => Stand::Good,
-        Some(Status::False) if stage == Stage::Applied && prepares(work) => Stand::Missing,
-        Some(Status::False) => Stand::Bad,
-        Some(Status::Unknown) | None => Stand::Missing,
+fn states(seen: &[Seen<'_>], stage: Stage) -> Vec<WorkState> {
+    let state = |work: &Seen<'_>| match work.condition(stage).map(status) {
+        Some(Status::True) => WorkState::Good,
+        Some(Status::False) if stage == Stage::Applied && prepares(work) => WorkState::Missing,
+        Some(Status::False) => WorkState::Bad,
+        Some(Status::Unknown) | None => WorkState::Missing,
     };
-    seen.iter().map(stand).collect()
+    seen.iter().map(state).collect()
 }
 
 /// Whether a Work is not applied only because the agent has not started on it.
@@ -322,8 +322,8 @@ fn prepares(work: &Seen<'_>) -> bool {
 }
 
 /// The number of Works in that state, and the first of them with its agent's message.
-fn worst(seen: &[Seen<'_>], stands: &[Stand], stand: Stand, what: &str) -> Option<String> {
-    let mut of = seen.iter().zip(stands).filter(|(_, s)| **s == stand);
+fn worst(seen: &[Seen<'_>], states: &[WorkState], state: WorkState, what: &str) -> Option<String> {
+    let mut of = seen.iter().zip(states).filter(|(_, s)| **s == state);
     let (first, _) = of.next()?;
     let number = 1 + of.count();
     Some(format!(

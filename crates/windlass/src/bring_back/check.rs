@@ -9,7 +9,7 @@ use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_hub::ApiFilter;
-use windlass_hub::preview::{self, Wish};
+use windlass_hub::preview::{self, Proposal};
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;
 use windlass_render::manifest::ManifestId;
@@ -35,7 +35,7 @@ pub async fn check(
             "placement {key} belongs to Addon {addon}: restore the Addon's earlier version and values, then: {then}"
         )]);
     }
-    let proposal = Wish {
+    let proposal = Proposal {
         placement: placement.clone(),
         exists,
         filter,

@@ -87,7 +87,8 @@ pub fn of_clusters(
     }
     let limit = limit.filter(|limit| *limit < entries.len());
     entries.sort_by_key(|entry| {
-        let is_done = limit.is_some() && telling_of(entry).is_some_and(|c| c.status == "True");
+        let is_done =
+            limit.is_some() && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
         (
             is_done,
             entry.cluster_name.is_none(),
@@ -130,7 +131,7 @@ fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str
 }
 
 fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks>) -> Vec<String> {
-    let shown = telling_of(entry);
+    let shown = cluster_summary_condition(entry);
     let cluster = entry.cluster_name.as_deref();
     let mut row = cells([
         cluster.unwrap_or("(none found)"),
@@ -146,9 +147,11 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
             |running| cells([&running.waiting(now), &running.times_out(now)]),
         ));
     }
-    let is_told =
+    let shows_message =
         |shown: &&Condition| shown.status != "True" || shown.message.contains(SCALED_TO_ZERO);
-    let message = shown.filter(is_told).map(|shown| line(&shown.message));
+    let message = shown
+        .filter(shows_message)
+        .map(|shown| line(&shown.message));
     let leftovers = entry.leftover_placements.as_deref().unwrap_or_default();
     let left = leftovers.first().map(|first| match leftovers.len() - 1 {
         0 => format!("not deleted yet: {}", line(&first.message)),
@@ -159,10 +162,10 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     row
 }
 
-/// The condition that tells how a cluster stands.
-pub fn telling_of(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
+/// The condition that summarizes the state of a cluster.
+pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
     let conditions = entry.conditions.as_deref().unwrap_or_default();
-    telling(
+    summary_condition(
         conditions,
         &[&[SCHEDULED], chain(Stage::as_str).as_slice()].concat(),
     )
@@ -182,7 +185,7 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
         return deleting.or_else(|| conditions.last());
     }
     let scope = Scope::of(placement);
-    telling(
+    summary_condition(
         conditions,
         &[
             &[placement_scheduled(scope)],
@@ -235,8 +238,8 @@ fn chain(name: impl Fn(Stage) -> &'static str) -> Vec<&'static str> {
         .collect()
 }
 
-/// The first condition that does not hold, else the last that does.
-fn telling<'a>(conditions: &'a [Condition], types: &[&str]) -> Option<&'a Condition> {
+/// The first condition that is not True, or else the last one.
+fn summary_condition<'a>(conditions: &'a [Condition], types: &[&str]) -> Option<&'a Condition> {
     let mut known = types
         .iter()
         .filter_map(|type_| conditions.iter().find(|c| c.type_ == *type_));

@@ -8,7 +8,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::{Condition, Time};
 
 use super::clock::{Clocks, Running};
-use super::placement::{counts, entries, of_placement, telling_of};
+use super::placement::{cluster_summary_condition, counts, entries, of_placement};
 use crate::cli::Failure;
 
 /// A placement.
@@ -108,7 +108,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
             .map(|entry| Cluster {
                 cluster: entry.cluster_name.as_deref(),
                 index: entry.observed_resource_index.as_deref(),
-                summary: telling_of(entry).map(ConditionView::of),
+                summary: cluster_summary_condition(entry).map(ConditionView::of),
                 clock: clocks.map(|clocks| {
                     let cluster = entry.cluster_name.as_ref();
                     Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))

@@ -11,7 +11,9 @@ use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{Cache, clock};
 
-use super::placement::{counts, of_clusters, of_placement, reason, selected, state, telling_of};
+use super::placement::{
+    cluster_summary_condition, counts, of_clusters, of_placement, reason, selected, state,
+};
 use super::{text, view};
 use crate::cli::Failure;
 use crate::follow::{self, Progress};
@@ -111,14 +113,18 @@ fn index(placement: &Placement) -> Option<String> {
 fn first_problem(placement: &Placement) -> String {
     let mut open: Vec<&PerClusterPlacementStatus> = selected(placement)
         .into_iter()
-        .filter(|entry| telling_of(entry).is_none_or(|shown| shown.status != "True"))
+        .filter(|entry| cluster_summary_condition(entry).is_none_or(|shown| shown.status != "True"))
         .collect();
     open.sort_by_key(|entry| {
-        let is_wrong = telling_of(entry).is_some_and(|shown| shown.status == "False");
+        let is_wrong =
+            cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
         (!is_wrong, entry.cluster_name.as_deref())
     });
     let (who, shown) = match open.first() {
-        Some(entry) => (entry.cluster_name.as_deref(), telling_of(entry)),
+        Some(entry) => (
+            entry.cluster_name.as_deref(),
+            cluster_summary_condition(entry),
+        ),
         None => (None, of_placement(placement)),
     };
     let message = shown.map(|condition| line(&condition.message));

@@ -6,7 +6,7 @@ use windlass_api::ObjectKey;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_plan::overrides::missing::Trouble;
+use windlass_plan::overrides::missing::StoreFailure;
 use windlass_render::{ObjectId, placed};
 
 use super::Overrides;
@@ -339,8 +339,8 @@ async fn that_a_version_is_not_stored_is_told_once() {
     let binding: Binding = serde_json::from_value(binding).unwrap();
     fleet.bindings.observe(binding.clone());
     let stuck = |of: &ClusterResourceOverride, error: &ApiError| {
-        let is_news = fleet.overrides.note_trouble(of, error);
-        if is_news {
+        let is_new = fleet.overrides.record_store_failure(of, error);
+        if is_new {
             Triggers::silent(&fleet.queues).stuck(of, &fleet.overrides, &fleet.bindings);
         }
     };
@@ -348,27 +348,27 @@ async fn that_a_version_is_not_stored_is_told_once() {
         let missing = fleet.overrides.versions_of(&binding.spec).remove(0);
         missing.unwrap_err().to_string()
     };
-    assert_eq!(fleet.overrides.trouble_with(&of), Trouble::None);
+    assert_eq!(fleet.overrides.store_failure(&of), StoreFailure::None);
     for (error, expected, trouble) in [
         (
             ApiError::transient("an outage"),
             vec!["shop", "shop/web"],
-            Trouble::ForNow("an outage".to_owned()),
+            StoreFailure::ForNow("an outage".to_owned()),
         ),
         (
             rejected("quota"),
             vec!["shop", "shop/web"],
-            Trouble::Refused("quota".to_owned()),
+            StoreFailure::Refused("quota".to_owned()),
         ),
         (
             rejected("quota"),
             vec![],
-            Trouble::Refused("quota".to_owned()),
+            StoreFailure::Refused("quota".to_owned()),
         ),
     ] {
         stuck(&of, &error);
         assert_eq!(fleet.woken().await, strings(&expected), "{error}");
-        assert_eq!(fleet.overrides.trouble_with(&of), trouble);
+        assert_eq!(fleet.overrides.store_failure(&of), trouble);
         assert!(why().ends_with(error.message()), "{}", why());
     }
     assert_eq!(fleet.queues.bindings.len(), 1);
@@ -377,8 +377,8 @@ async fn that_a_version_is_not_stored_is_told_once() {
         let mut other = of.clone();
         other.metadata.generation = generation;
         other.metadata.uid = Some(uid.to_owned());
-        assert_eq!(fleet.overrides.trouble_with(&other), Trouble::None);
+        assert_eq!(fleet.overrides.store_failure(&other), StoreFailure::None);
     }
-    fleet.overrides.no_trouble(&ObjectKey::of(&of));
-    assert_eq!(fleet.overrides.trouble_with(&of), Trouble::None);
+    fleet.overrides.clear_store_failure(&ObjectKey::of(&of));
+    assert_eq!(fleet.overrides.store_failure(&of), StoreFailure::None);
 }

@@ -37,7 +37,7 @@ pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
 
 use self::interest::{Asking, by_subject};
-use self::pending::Troubles;
+use self::pending::StoreFailures;
 use super::scoped::ScopedCache;
 use crate::caches::overrides::cached::Cached;
 
@@ -64,7 +64,7 @@ pub struct Overrides {
     cluster_snapshots: Cache<ClusterResourceOverrideSnapshot>,
     snapshots: Cache<ResourceOverrideSnapshot>,
     pub(crate) asking: Asking,
-    troubles: Troubles,
+    store_failures: StoreFailures,
 }
 
 impl Overrides {
@@ -118,7 +118,7 @@ impl Overrides {
             cluster_snapshots,
             snapshots,
             asking,
-            troubles: Troubles::default(),
+            store_failures: StoreFailures::default(),
         }
     }
 
@@ -132,7 +132,7 @@ impl Overrides {
             cluster_snapshots: cache("overrides", client, by_parent()),
             snapshots: cache("overrides", client, by_parent()),
             asking: Asking::default(),
-            troubles: Troubles::default(),
+            store_failures: StoreFailures::default(),
         }
     }
 

@@ -189,7 +189,7 @@ mod tests {
         let named = |resolved: &Resolved| resolved.lists(&on_a).cluster.unwrap_or_default();
         let look = || {
             let now = overrides.resolve(&placement, &objects, &[], &[]);
-            let then = overrides.foresee(&placement, &objects, &[], &[]);
+            let then = overrides.resolve_with_pending(&placement, &objects, &[], &[]);
             (
                 named(&now),
                 now.waits(&on_a),

@@ -7,7 +7,7 @@ use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::sync::Arc;
 use windlass_plan::overrides::missing::Missing;
-use windlass_plan::overrides::missing::Trouble;
+use windlass_plan::overrides::missing::StoreFailure;
 
 use windlass_api::ObjectKey;
 use windlass_api::text::start_chars;
@@ -20,64 +20,64 @@ use super::Overrides;
 const MESSAGE_LIMIT: usize = 300;
 
 /// Why a version could not be stored.
-fn trouble(error: &ApiError) -> Trouble {
+fn classify(error: &ApiError) -> StoreFailure {
     let message = start_chars(error.message(), MESSAGE_LIMIT).to_owned();
     match error {
-        ApiError::Rejected(_) => Trouble::Refused(message),
-        _ => Trouble::ForNow(message),
+        ApiError::Rejected(_) => StoreFailure::Refused(message),
+        _ => StoreFailure::ForNow(message),
     }
 }
 
 /// Errors from storing versions. Clones share them. Losing them does no harm, because the next attempt finds them
 /// again.
 #[derive(Clone, Default)]
-pub(crate) struct Troubles(Arc<Mutex<HashMap<ObjectKey, Noted>>>);
+pub(crate) struct StoreFailures(Arc<Mutex<HashMap<ObjectKey, Noted>>>);
 
 #[derive(PartialEq, Eq)]
 struct Noted {
     uid: Option<String>,
     generation: Option<i64>,
-    trouble: Trouble,
+    failure: StoreFailure,
 }
 
 impl Noted {
-    fn of<K: Kind>(of: &K, trouble: Trouble) -> Self {
+    fn of<K: Kind>(of: &K, failure: StoreFailure) -> Self {
         Self {
             uid: of.meta().uid.clone(),
             generation: of.meta().generation,
-            trouble,
+            failure,
         }
     }
 }
 
-impl Troubles {
+impl StoreFailures {
     fn lock(&self) -> MutexGuard<'_, HashMap<ObjectKey, Noted>> {
         self.0.lock()
     }
 }
 
 impl Overrides {
-    /// An override has no problem any more, or was deleted.
-    pub(crate) fn no_trouble(&self, key: &ObjectKey) {
-        self.troubles.lock().remove(key);
+    /// Forgets the failure of an override that was stored or deleted.
+    pub(crate) fn clear_store_failure(&self, key: &ObjectKey) {
+        self.store_failures.lock().remove(key);
     }
 
     /// Records that this version could not be stored. Returns whether that is new.
-    pub(crate) fn note_trouble<K: Kind>(&self, of: &K, error: &ApiError) -> bool {
-        let noted = Noted::of(of, trouble(error));
-        let mut known = self.troubles.lock();
+    pub(crate) fn record_store_failure<K: Kind>(&self, of: &K, error: &ApiError) -> bool {
+        let noted = Noted::of(of, classify(error));
+        let mut known = self.store_failures.lock();
         let key = ObjectKey::of(of);
-        let is_news = known.get(&key) != Some(&noted);
+        let is_new = known.get(&key) != Some(&noted);
         known.insert(key, noted);
-        is_news
+        is_new
     }
 
     /// Why this version has no snapshot. Errors of other versions don't count.
-    pub(crate) fn trouble_with<K: Kind>(&self, of: &K) -> Trouble {
-        let known = self.troubles.lock();
+    pub(crate) fn store_failure<K: Kind>(&self, of: &K) -> StoreFailure {
+        let known = self.store_failures.lock();
         let noted = known.get(&ObjectKey::of(of));
-        let same = noted.filter(|noted| **noted == Noted::of(of, noted.trouble.clone()));
-        same.map(|noted| noted.trouble.clone()).unwrap_or_default()
+        let same = noted.filter(|noted| **noted == Noted::of(of, noted.failure.clone()));
+        same.map(|noted| noted.failure.clone()).unwrap_or_default()
     }
 
     /// A snapshot that does not exist.

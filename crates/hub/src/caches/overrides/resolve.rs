@@ -43,7 +43,7 @@ impl Overrides {
 
     /// How they will apply once each has a snapshot, and which ones have none yet.
     #[must_use]
-    pub fn foresee(
+    pub fn resolve_with_pending(
         &self,
         placement: &ObjectKey,
         objects: &[ObjectId<'_>],
@@ -117,7 +117,7 @@ impl Overrides {
     fn pending<K: Cached>(&self, of: &K, due: K::Snapshot) -> Pending {
         Pending {
             version: K::into_version(Arc::new(due)),
-            trouble: self.trouble_with(of),
+            trouble: self.store_failure(of),
         }
     }
 

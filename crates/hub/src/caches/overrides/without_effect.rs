@@ -28,14 +28,14 @@ pub type Labels = HashMap<String, BTreeMap<String, String>>;
 #[must_use]
 pub fn idle<K: Kind>(of: &K, placements: &[Placed<'_>]) -> Option<String> {
     let why = of.as_override().idle(placements)?;
-    Some(said(&text(of), &why))
+    Some(no_effect_message(&text(of), &why))
 }
 
 fn text<K: Kind>(of: &K) -> String {
     format!("{} {}", K::kind(&()), ObjectKey::of(of))
 }
 
-fn said(name: &str, why: &str) -> String {
+fn no_effect_message(name: &str, why: &str) -> String {
     format!("{name} has no effect: {why}")
 }
 
@@ -97,7 +97,7 @@ impl Meant {
             .version
             .as_override()
             .idle(std::slice::from_ref(placement))?;
-        Some(said(&self.name, &why))
+        Some(no_effect_message(&self.name, &why))
     }
 }
 

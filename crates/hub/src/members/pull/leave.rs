@@ -53,9 +53,9 @@ impl Members {
         // It has left before it removed everything.
         let is_left = purges && is_gone && self.has_left(&name);
         if is_left && self.has_credentials(&name) {
-            let trouble = self.reach(&name).await;
-            if !self.is_over(cluster, trouble.is_some()) {
-                return self.purge_after(cluster, trouble).await;
+            let problem = self.reach(&name).await;
+            if !self.is_over(cluster, problem.is_some()) {
+                return self.purge_after(cluster, problem).await;
             }
         }
         if (!is_gone || is_left) && !self.has_given_up(&name) {
@@ -88,7 +88,7 @@ impl Members {
             .any(|binding| binding.metadata.deletion_timestamp.is_none())
         {
             // Somebody might still write Works for it, which would be deleted with the namespace.
-            self.say_waits(cluster, &held()).await?;
+            self.report_wait_reason(cluster, &held()).await?;
             return Ok(Next::After(Duration::from_secs(1)));
         }
         self.clear_namespace(&namespace).await?;
@@ -104,7 +104,7 @@ impl Members {
                 true => format!("Leaving. {}", self.waits_for_namespace(&namespace).await?),
                 false => held(),
             };
-            self.say_waits(cluster, &message).await?;
+            self.report_wait_reason(cluster, &message).await?;
             return Ok(Next::After(Duration::from_secs(1)));
         }
         self.agents.remove(name);
@@ -112,20 +112,20 @@ impl Members {
             return self.let_go(cluster).await;
         }
         // The cluster was about to change its delivery mode.
-        let trouble = self.reach(name).await;
-        self.say_goodbye(cluster, trouble).await
+        let problem = self.reach(name).await;
+        self.finish_leave(cluster, problem).await
     }
 
     /// Lets the agent remove what must be purged, and then asks it to leave.
     async fn ask_agent(&self, cluster: &MemberCluster, purges: bool) -> Result<Next, ApiError> {
         // An agent that was asked to leave for another reason no longer removes anything.
-        let message = if purges && !self.is_told_to_leave(&cluster.name_any()) {
+        let message = if purges && !self.is_leave_requested(&cluster.name_any()) {
             "Leaving: the cluster's agent is removing the placed resources"
         } else {
-            self.tell_to_leave(cluster).await?;
+            self.request_leave(cluster).await?;
             "Leaving: the cluster's agent is releasing the placed resources"
         };
-        self.say(cluster, Leaving::Left, message).await?;
+        self.report_leaving(cluster, Leaving::Left, message).await?;
         Ok(self.again(cluster))
     }
 
@@ -134,16 +134,17 @@ impl Members {
     async fn purge_after(
         &self,
         cluster: &MemberCluster,
-        trouble: Option<String>,
+        problem: Option<String>,
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         let mut message =
             "Leaving: the hub is removing the resources that the cluster's agent had placed"
                 .to_owned();
-        if let Some(trouble) = trouble {
-            message = format!("{message}; the cluster can't be reached: {trouble}");
+        if let Some(problem) = problem {
+            message = format!("{message}; the cluster can't be reached: {problem}");
         }
-        self.say(cluster, Leaving::Left, &message).await?;
+        self.report_leaving(cluster, Leaving::Left, &message)
+            .await?;
         self.world.triggers.leaving(&name, &self.world.bindings);
         Ok(Next::After(Duration::from_secs(1)))
     }
@@ -151,7 +152,7 @@ impl Members {
     /// Whether there was an agent, and it reports that it has left.
     fn has_left(&self, name: &str) -> bool {
         let agent = self.world.pull.agent(name);
-        agent.is_some_and(|agent| says_joined(&agent) == Some(false))
+        agent.is_some_and(|agent| reported_joined(&agent) == Some(false))
     }
 
     /// Whether nobody applies an agent's Works any more: the agent reports that it has left, or never joined, or the
@@ -162,7 +163,7 @@ impl Members {
             None => true,
             Some(agent) => {
                 agent.spec.state == MembershipState::Leave
-                    && match says_joined(&agent) {
+                    && match reported_joined(&agent) {
                         Some(joined) => !joined,
                         None => agent.status.is_none(),
                     }
@@ -170,7 +171,7 @@ impl Members {
         }
     }
 
-    pub(in crate::members) async fn tell_to_leave(
+    pub(in crate::members) async fn request_leave(
         &self,
         cluster: &MemberCluster,
     ) -> Result<(), ApiError> {
@@ -244,7 +245,7 @@ impl Members {
 }
 
 /// Whether the agent reports that it has joined; none if it reports neither.
-pub(in crate::members) fn says_joined(agent: &InternalMemberCluster) -> Option<bool> {
+pub(in crate::members) fn reported_joined(agent: &InternalMemberCluster) -> Option<bool> {
     status::has_joined(agent.status.as_ref(), agent.metadata.generation)
 }
 

@@ -43,17 +43,21 @@ pub fn role(cluster: &MemberCluster) -> Role {
     let (cluster_group, placement_group) =
         (windlass_api::CLUSTER_GROUP, windlass_api::PLACEMENT_GROUP);
     let changes = ["get", "list", "watch", "update", "patch"];
-    let says = ["get", "update", "patch"];
+    let status_verbs = ["get", "update", "patch"];
     Role {
         metadata: metadata(cluster, names::member_role(&cluster.name_any())),
         rules: Some(vec![
             rule(cluster_group, &["internalmemberclusters"], &changes),
-            rule(cluster_group, &["internalmemberclusters/status"], &says),
+            rule(
+                cluster_group,
+                &["internalmemberclusters/status"],
+                &status_verbs,
+            ),
             rule(placement_group, &["works"], &changes),
             rule(
                 placement_group,
                 &["works/status", "works/finalizers"],
-                &says,
+                &status_verbs,
             ),
             rule("networking.fleet.azure.com", &["*"], &["*"]),
             rule(

@@ -15,7 +15,7 @@ impl Pass<'_> {
     /// objects of it. A namespace without such objects can still be listed, because there is nothing to convert. If
     /// the hub has no right to list a kind, it can't list it anywhere. This affects placements that selected objects
     /// of it before.
-    pub(super) async fn look_past_failures(
+    pub(super) async fn handle_list_failures(
         &mut self,
         kinds: &[KnownKind],
         whole: &BTreeMap<String, Term>,

@@ -142,12 +142,12 @@ async fn kinds_come_and_go() {
     assert!(f.user_error(&named).await.contains("Widget"));
     drop(f.selected("whole", &namespace("web")).await);
     f.woken().await;
-    f.resources.inner.look_again().await;
+    f.resources.inner.requeue_outdated().await;
     assert_eq!(f.woken().await, ["p"], "the server offers what it did");
     // Another caller has refreshed the kinds in the meantime.
     f.resources.inner.discovery.invalidate();
     f.resources.inner.discovery.preferred().await.unwrap();
-    f.resources.inner.look_again().await;
+    f.resources.inner.requeue_outdated().await;
     assert_eq!(f.woken().await, ["p", "whole"]);
     f.server.add_kind(WIDGET);
     f.put("widgets", "web", "w");

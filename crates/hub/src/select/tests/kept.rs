@@ -31,7 +31,10 @@ impl Fixture {
 
     /// Number of real selections since the last call.
     fn looks(&self) -> usize {
-        self.resources.inner.looks.swap(0, Ordering::Relaxed)
+        self.resources
+            .inner
+            .selection_count
+            .swap(0, Ordering::Relaxed)
     }
 
     /// Every object selected, with its content.

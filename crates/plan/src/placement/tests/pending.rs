@@ -7,14 +7,14 @@ use kube_core::ResourceExt;
 
 use super::bindings::{Fleet, is_quiet, snapshot};
 use super::overrides::{cro, named, resolved, rolling, rule, say_refused};
-use crate::overrides::missing::{Pending, Trouble};
+use crate::overrides::missing::{Pending, StoreFailure};
 use crate::overrides::permission::must_wait;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
 use crate::render::Refusal;
 
 /// The decisions while the current version of an override has no snapshot.
-fn pending(version: Version, trouble: Trouble, named: &[Version]) -> Resolved {
+fn pending(version: Version, trouble: StoreFailure, named: &[Version]) -> Resolved {
     let resolved = resolved(&[], named);
     resolved.with_pending(vec![Pending { version, trouble }])
 }
@@ -23,7 +23,10 @@ fn pending(version: Version, trouble: Trouble, named: &[Version]) -> Resolved {
 fn nothing_moves_until_the_new_version_has_its_snapshot() {
     let v0 = cro("o-0", &[rule(&["a"], "1"), rule(&["c"], "1")]);
     let v1 = cro("o-1", &[rule(&["a"], "2")]);
-    for trouble in [Trouble::None, Trouble::ForNow("outage".to_owned())] {
+    for trouble in [
+        StoreFailure::None,
+        StoreFailure::ForNow("outage".to_owned()),
+    ] {
         let mut fleet = rolling();
         fleet.overrides = resolved(from_ref(&v0), &[]);
         fleet.carry_out();
@@ -68,10 +71,10 @@ fn a_version_that_is_not_stored_holds_up_nothing_that_it_does_not_change() {
     let nowhere = cro("p-0", &[rule(&["x"], "1")]);
     let elsewhere = cro("o-1", &[rule(&["a", "b"], "1"), rule(&["x"], "9")]);
     for (version, trouble, after) in [
-        (&nowhere, Trouble::None, ["a: o-0", "b: o-0", "c: o-0"]),
+        (&nowhere, StoreFailure::None, ["a: o-0", "b: o-0", "c: o-0"]),
         (&nowhere, refusal(), ["a: o-0", "b: o-0", "c: o-0"]),
         // Where the effect is the same as before, the earlier version is sufficient.
-        (&elsewhere, Trouble::None, ["a: o-0", "b: o-0", "c: "]),
+        (&elsewhere, StoreFailure::None, ["a: o-0", "b: o-0", "c: "]),
         (&elsewhere, refusal(), ["a: o-0", "b: o-0", "c: "]),
     ] {
         let mut fleet = rolling();
@@ -98,8 +101,8 @@ fn a_version_that_is_not_stored_holds_up_nothing_that_it_does_not_change() {
     }
 }
 
-fn refusal() -> Trouble {
-    Trouble::Refused("exceeded quota".to_owned())
+fn refusal() -> StoreFailure {
+    StoreFailure::Refused("exceeded quota".to_owned())
 }
 
 /// What delivery does with the overrides of the binding.
@@ -143,7 +146,7 @@ fn a_version_that_can_not_be_stored_stops_the_clusters_that_it_would_change() {
         assert!(notes(&fleet)[0].contains(part), "{:?}", notes(&fleet));
     }
     // After a crash, the rejection is not known yet. Nothing changes, and above all, nothing is reverted.
-    fleet.overrides = pending(v1.clone(), Trouble::None, &[]);
+    fleet.overrides = pending(v1.clone(), StoreFailure::None, &[]);
     assert!(is_quiet(&fleet.plan()));
     // It is stored after all. That alone is not a permission.
     fleet.overrides = resolved(from_ref(&v1), &[]);
@@ -158,7 +161,7 @@ fn a_version_that_can_not_be_stored_stops_the_clusters_that_it_would_change() {
 /// This also applies to content that is placed for the first time.
 #[test]
 fn what_can_not_be_stored_keeps_no_other_cluster_from_its_first_content() {
-    for (trouble, bound) in [(Trouble::None, 2), (refusal(), 3)] {
+    for (trouble, bound) in [(StoreFailure::None, 2), (refusal(), 3)] {
         let mut fleet = rolling();
         fleet.overrides = pending(cro("o-0", &[rule(&["a"], "1")]), trouble.clone(), &[]);
         fleet.carry_out();
@@ -168,7 +171,7 @@ fn what_can_not_be_stored_keeps_no_other_cluster_from_its_first_content() {
         for cluster in ["b", "c"] {
             deliver(&mut fleet, cluster);
         }
-        if trouble == Trouble::None {
+        if trouble == StoreFailure::None {
             // A cluster without content is not available.
             continue;
         }
