@@ -16,9 +16,9 @@
 //! timestamp (docs/design.md#heartbeats).
 
 use std::time::Duration;
-use windlass_cluster::clock;
 
 use jiff::Timestamp;
+use windlass_cluster::clock;
 use windlass_cluster::clock::Instant;
 use windlass_scheduler::HEARTBEAT_TOLERANCE;
 

@@ -138,10 +138,11 @@ fn schema<'a>(spec: &'a Value, version: &str) -> Option<&'a Value> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
     use windlass_api::member::MemberCluster;
     use windlass_api::scoped::{Placement, Scope};
+
+    use super::*;
 
     fn spec(properties: &Value) -> Value {
         json!({ "versions": [{ "name": "v1beta1", "storage": true, "schema": { "openAPIV3Schema": {

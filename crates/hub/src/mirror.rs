@@ -15,12 +15,12 @@ use windlass_api::conditions::Status;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_plan::binding_status::report;
+use windlass_plan::report_back::{COPIED, FAILED, ReportBackStatus, Reported};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use crate::select::Resources;
-use windlass_plan::binding_status::report;
-use windlass_plan::report_back::{COPIED, FAILED, ReportBackStatus, Reported};
 
 /// Minimum time between two rounds of writes for a placement.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -5,25 +5,24 @@
 //! binding refers to is ever needed ([`crate::contents`]). [`crate::triggers`] lists which change triggers which
 //! reconcile.
 
-use crate::caches::BY_CLUSTER;
-use crate::caches::BY_NAME;
-use crate::triggers::Triggers;
-use kube::ResourceExt;
 use std::sync::Arc;
-use windlass_cluster::Index;
-use windlass_plan::owner::named_by;
 
 use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::Index;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
+use windlass_plan::owner::named_by;
 use windlass_plan::owner::placement_of;
 use windlass_plan::snapshots::Groups;
 
+use crate::caches::BY_CLUSTER;
+use crate::caches::BY_NAME;
 use crate::caches::addons::AddonCaches;
 use crate::caches::evictions::Evictions;
 use crate::caches::overrides::Overrides;
@@ -34,6 +33,7 @@ use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::confirmed::Confirmed;
 use crate::observe::Observer;
 use crate::queues::Queues;
+use crate::triggers::Triggers;
 
 /// See the module. Clones share everything.
 #[derive(Clone)]

@@ -1,6 +1,5 @@
 //! The content of a resource snapshot.
 
-use crate::identifier::id_of;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
@@ -11,6 +10,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_render::manifest::{Manifest, Source};
 use windlass_status::kubefleet::ResourceHashes;
 
+use crate::identifier::id_of;
 use crate::identifier::identifier_in;
 use crate::selection::order;
 

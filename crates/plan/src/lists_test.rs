@@ -1,10 +1,10 @@
-use crate::works::meta::WorkMeta;
-use crate::works::read::{Seen, read};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use windlass_api::pull::ManifestCondition;
 
 use super::*;
+use crate::works::meta::WorkMeta;
+use crate::works::read::{Seen, read};
 
 const AT: &str = "2026-01-01T00:00:00Z";
 

@@ -1,6 +1,5 @@
 //! From the content of a snapshot to the manifests for one cluster.
 
-use crate::identifier::identifier_in;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -13,6 +12,7 @@ use windlass_render::{
 };
 
 use crate::content::Content;
+use crate::identifier::identifier_in;
 use crate::overrides::missing::Missing;
 use crate::overrides::resolved::placement_key;
 use crate::overrides::version::Version;

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use windlass_api::scoped::SnapshotMeta;
 
 use kube_core::ResourceExt;
 use windlass_api::labels;
 use windlass_api::scoped::Snapshot;
+use windlass_api::scoped::SnapshotMeta;
 
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]

@@ -1,17 +1,19 @@
 //! The state of the actor of Addons.
 
-use super::slots::Slots;
-use crate::contents::Contents;
-use crate::select::Resources;
-use crate::world::World;
-use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 use windlass_addons::placed::Why;
 use windlass_addons::render::Renderer;
 use windlass_cluster::{Discovery, Writer};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
+
+use super::slots::Slots;
+use crate::contents::Contents;
+use crate::select::Resources;
+use crate::world::World;
 
 /// Reconciles Addons. Clones share everything.
 #[derive(Clone)]

@@ -1,9 +1,9 @@
 //! Writes the charts of a repository as AddonCharts: one by one, deleting old ones only after all others are written.
 
-use futures::StreamExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures::StreamExt;
 use futures::stream;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;

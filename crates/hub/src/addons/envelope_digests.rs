@@ -1,8 +1,9 @@
 //! Digests of the current envelopes, by version.
 
-use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 use windlass_api::addon::RenderedEnvelope;
 use windlass_status::digest::Digest;
 

@@ -1,10 +1,10 @@
 //! The envelopes of an Addon on the hub: checks their content, and writes them. The hub watches only their metadata,
 //! and reads the content once per resourceVersion.
 
-use futures::StreamExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use futures::StreamExt;
 use futures::stream;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;

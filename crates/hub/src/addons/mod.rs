@@ -20,6 +20,7 @@ mod slots;
 mod source;
 
 use std::time::Duration;
+
 use windlass_cluster::clock;
 
 /// A random number from −1 to 1.

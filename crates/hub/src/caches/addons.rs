@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use windlass_cluster::cache::OnChange;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
@@ -16,6 +15,7 @@ use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 

@@ -2,7 +2,6 @@
 //! everything else about the placement (`placement::evict`).
 
 use std::sync::Arc;
-use windlass_cluster::cache::OnChange;
 
 use kube::runtime::watcher;
 use kube::{Api, Client};
@@ -10,6 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index};
 
 use super::BY_PLACEMENT;

@@ -3,15 +3,15 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use windlass_cluster::cache::OnChange;
-use windlass_plan::owner::placement_of_run;
 
 use kube::{Client, ResourceExt};
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{ObjectKey, names};
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{CacheOptions, CacheSet, Index};
+use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
 use windlass_status::conditions::{find, status};
 

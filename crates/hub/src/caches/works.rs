@@ -1,7 +1,6 @@
 //! Caches of the members' namespaces: the agents' reports, and the objects that the hub has created for them.
 
 use std::sync::Arc;
-use windlass_cluster::cache::OnChange;
 
 use dashmap::DashMap;
 use k8s_openapi::api::core::v1::Namespace;
@@ -11,6 +10,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
 use windlass_api::pull::InternalMemberCluster;
 use windlass_api::{ObjectKey, Time, labels, names};
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};

@@ -1,16 +1,16 @@
 //! The only writer of a binding's status, including its processing clock (`windlass_status::processing`).
 
 use std::time::Duration;
-use windlass_plan::binding_status::clock::About;
-use windlass_plan::binding_status::clock::Terms;
-use windlass_plan::binding_status::clock::after_transient_error;
-use windlass_plan::binding_status::clock::timeout_of;
 
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::clock::Terms;
+use windlass_plan::binding_status::clock::after_transient_error;
+use windlass_plan::binding_status::clock::timeout_of;
 use windlass_plan::binding_status::report::Report;
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;

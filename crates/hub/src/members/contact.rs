@@ -1,9 +1,10 @@
 //! When clusters last sent a sign of life. Placements are woken when a silence ends.
 
-use jiff::Timestamp;
-use kube::ResourceExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_scheduler::ClusterView;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-use windlass_plan::cluster::MEMBER_AGENT;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::ByteString;
@@ -13,6 +12,7 @@ use windlass_api::member::{
     AgentStatus, Leaving, MemberCluster, MemberClusterStatus, PropertyValue, ResourceUsage,
 };
 use windlass_api::{Condition, Time};
+use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_status::conditions::{NewCondition, find, set};
 
 use super::usage::Usage;

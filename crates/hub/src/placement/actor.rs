@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use windlass_render::manifest::Manifest;
 
 use dashmap::DashMap;
 use windlass_aggregator::StatusForm;
@@ -12,6 +11,7 @@ use windlass_api::ObjectKey;
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::manifest::Manifest;
 
 use super::debounce::Debounce;
 use crate::contents::Contents;

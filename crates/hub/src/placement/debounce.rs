@@ -55,9 +55,10 @@ impl Debounce {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
     use windlass_cluster::clock;
+
+    use super::*;
 
     /// The times of snapshots if the content changes at these times (milliseconds).
     fn snapshots(changes: &[u64]) -> Vec<u64> {

@@ -1,18 +1,18 @@
 //! The stored objects that a protected placement keeps.
 
 use std::sync::Arc;
-use windlass_plan::placement::protection::Protected;
-use windlass_plan::placement::protection::is_protected;
 
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
+use windlass_plan::placement::protection::Protected;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::placement::protection::manifests;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::actor::Actor;
-use windlass_plan::placement::protection::manifests;
 
 impl Actor {
     /// The objects to place, from those that the selectors find. The latest snapshot is read only if its content is

@@ -1,7 +1,5 @@
 //! Writes the decisions of a reconcile: snapshots, the policy with the scheduler's decisions, bindings.
 
-use windlass_plan::placement::versions::SnapshotPlan;
-
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
@@ -10,6 +8,7 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::placement::bindings::BindingPlan;
 use windlass_plan::placement::policy::PolicyPlan;
+use windlass_plan::placement::versions::SnapshotPlan;
 use windlass_plan::{removal, snapshots};
 
 use super::actor::Actor;

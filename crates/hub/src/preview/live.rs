@@ -3,11 +3,6 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
-use windlass_api::names::is_name;
-use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
-use windlass_plan::owner::placement_of_run;
-use windlass_plan::placement::open::OpenRun;
-use windlass_rollout::run::is_over;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::api::ListParams;
@@ -17,13 +12,19 @@ use tokio::sync::Notify;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster};
+use windlass_api::names::is_name;
+use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
 use windlass_api::scoped::{Binding, Placement, Snapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, Time, labels};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::cluster::is_push;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
+use windlass_plan::owner::placement_of_run;
+use windlass_plan::placement::open::OpenRun;
+use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::protection::{Protected, is_protected, manifests};
+use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
@@ -31,6 +32,7 @@ use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_render::Placed;
+use windlass_rollout::run::is_over;
 
 use super::HubState;
 use crate::caches::addons::is_for;
@@ -39,8 +41,6 @@ use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::api_in;
 use crate::members::facts::heartbeat_every;
 use crate::select::{Resources, unanswered};
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::status::selected_before;
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);

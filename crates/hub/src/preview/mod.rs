@@ -14,8 +14,6 @@ mod variants;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use windlass_plan::placement::policy::verdict;
-use windlass_plan::placement::status::standing;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -31,6 +29,8 @@ use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::placement::plan;
+use windlass_plan::placement::policy::verdict;
+use windlass_plan::placement::status::standing;
 use windlass_plan::render::Refusal;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
@@ -42,8 +42,9 @@ pub use self::deleting::{Deleting, Leaving, Outcome};
 pub use self::live::{Proposal, read};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
-use crate::caches::overrides::without_effect::Meant;
 use windlass_plan::placement::picture::Picture;
+
+use crate::caches::overrides::without_effect::Meant;
 
 /// The state of the hub, with the desired placement in the place of the existing one.
 pub struct HubState {

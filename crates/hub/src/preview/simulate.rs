@@ -15,6 +15,7 @@ use windlass_api::scoped::Binding;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::placement::bindings::{BindingPlan, Digests};
+use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan;
 use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::render::Refusal;
@@ -22,7 +23,6 @@ use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
 use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::HubState;
-use windlass_plan::placement::picture::Picture;
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.

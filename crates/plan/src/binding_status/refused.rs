@@ -139,11 +139,11 @@ mod tests {
     use windlass_api::binding::BindingStatus;
     use windlass_api::scoped::Binding;
     use windlass_status::conditions::{find, status};
+    use windlass_status::processing::Contact;
     use windlass_status::ready::{Facts, Readiness, classify};
 
     use super::*;
     use crate::binding_status::clock::{About, Terms};
-    use windlass_status::processing::Contact;
 
     /// Updates the binding's status to report that its content was rejected.
     fn refuse(binding: &mut Binding, refusal: &Refusal, second: i64) {

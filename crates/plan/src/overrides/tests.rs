@@ -1,10 +1,11 @@
 //! Tests which snapshots of an override must exist.
 
-use super::kind::Kind;
-use super::plan::{Facts, Fate, HISTORY, Plan, plan};
 use proptest::prelude::*;
 use serde_json::json;
 use windlass_api::overrides::ResourceOverride;
+
+use super::kind::Kind;
+use super::plan::{Facts, Fate, HISTORY, Plan, plan};
 
 fn fact(index: u64, marks: &str) -> Facts {
     Facts {

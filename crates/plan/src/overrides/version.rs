@@ -1,9 +1,9 @@
 //! One version of an override, of either kind.
 
-use kube_core::ResourceExt;
 use std::sync::Arc;
 
 use kube_core::Resource;
+use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::overrides::{
     ClusterResourceOverride, ClusterResourceOverrideSnapshot, ResourceOverride,

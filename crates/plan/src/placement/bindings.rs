@@ -3,7 +3,6 @@
 //! The name of a binding follows from its placement and cluster, so creating the same one twice causes a conflict and
 //! not a duplicate. A binding that can be rolled out at once is created as Bound, which saves a write.
 
-use super::picture::Picture;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -24,6 +23,7 @@ use windlass_status::freshness::lag;
 use windlass_status::ready;
 use windlass_status::ready::classify;
 
+use super::picture::Picture;
 use crate::binding_status::kept;
 use crate::binding_status::report::desired_digest;
 use crate::overrides::permission;

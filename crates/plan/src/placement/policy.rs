@@ -1,6 +1,5 @@
 //! Policy snapshots: versions of a placement's policy.
 
-use super::picture::Picture;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -14,6 +13,8 @@ use windlass_api::{labels, names};
 use windlass_scheduler::Schedule;
 use windlass_status::conditions::NewCondition;
 use windlass_status::kubefleet::policy_hash;
+
+use super::picture::Picture;
 
 /// What to write, in this order.
 #[derive(Debug, Default)]

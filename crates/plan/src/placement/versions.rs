@@ -1,18 +1,20 @@
 //! Resource snapshots: what to write so that the latest one contains the current selection.
 
-use super::picture::Picture;
-use crate::packing::pack;
-use crate::selection::former::RULES;
-use crate::selection::renders;
-use crate::snapshots::{Group, LatestSnapshot, annotation};
-use kube_core::ResourceExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use kube_core::ResourceExt;
 use windlass_api::scoped::Snapshot;
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::{labels, names};
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;
+
+use super::picture::Picture;
+use crate::packing::pack;
+use crate::selection::former::RULES;
+use crate::selection::renders;
+use crate::snapshots::{Group, LatestSnapshot, annotation};
 
 /// What to write, in this order.
 #[derive(Debug, Default)]

@@ -108,9 +108,9 @@ fn removal(binding: &Binding) -> Option<&Condition> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use kube_core::ResourceExt;
 
+    use super::*;
     use crate::binding_status::refused::filled;
     use crate::binding_status::report::RemovalWait;
 

@@ -1,8 +1,9 @@
 //! Objects that selectors choose, as the watches report them.
 
+use std::sync::Arc;
+
 use kube_core::GroupVersionKind;
 use kube_core::{ApiResource, DynamicObject, PartialObjectMeta};
-use std::sync::Arc;
 
 /// The metadata that is known of candidates.
 pub type Meta = PartialObjectMeta<DynamicObject>;

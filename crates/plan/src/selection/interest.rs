@@ -175,9 +175,10 @@ pub fn take<K: Eq + Hash>(map: &mut HashMap<K, Placements>, key: &K, placement: 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
     use serde_json::json;
+
+    use super::*;
 
     fn kind(text: &str) -> GroupVersionKind {
         GroupVersionKind::gvk(&format!("{text}.example.com"), "v1", text)

@@ -108,8 +108,9 @@ pub fn is_namespace(kind: &GroupVersionKind) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::{Value, json};
+
+    use super::*;
 
     fn selectors(value: Value) -> Vec<ResourceSelectorTerm> {
         serde_json::from_value(value).unwrap()

@@ -58,8 +58,9 @@ pub fn key(id: &ManifestId) -> (usize, String, String) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn id(group: &str, version: &str, kind: &str, namespace: &str, name: &str) -> ManifestId {
         ManifestId {

@@ -1,12 +1,14 @@
 //! What a placement selects, or why that is unknown.
 
-use super::former::Former;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::resource_hash;
+
+use super::former::Former;
 
 /// What a placement selects.
 #[derive(Clone, Debug)]

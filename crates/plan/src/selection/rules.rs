@@ -315,9 +315,10 @@ fn is_version(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
     use serde_json::json;
+
+    use super::*;
 
     fn gvk(text: &str) -> GroupVersionKind {
         let parts: Vec<&str> = text.split('/').collect();

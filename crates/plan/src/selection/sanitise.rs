@@ -128,9 +128,10 @@ fn job(map: &mut Map<String, Value>) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn a_namespace_that_is_selected_keeps_its_spec() {

@@ -3,16 +3,16 @@
 //! If such a version would change a cluster, the cluster stays as it is until the version is stored. If the API
 //! server rejects the version permanently, the override counts as one that can't be applied.
 
-use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::sync::Arc;
-use windlass_plan::overrides::missing::Missing;
-use windlass_plan::overrides::missing::StoreFailure;
 
+use parking_lot::{Mutex, MutexGuard};
 use windlass_api::ObjectKey;
 use windlass_api::text::start_chars;
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::kind::Kind;
+use windlass_plan::overrides::missing::Missing;
+use windlass_plan::overrides::missing::StoreFailure;
 
 use super::Overrides;
 

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use windlass_plan::placement::picture::Picture;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -16,6 +15,7 @@ use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::bindings::digest_of;
+use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan;
 use windlass_plan::render;
 use windlass_plan::selection::outcome::Selection;

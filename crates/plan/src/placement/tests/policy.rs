@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use kube_core::ResourceExt;
 use windlass_api::labels;
 use windlass_api::placement::{PlacementPolicy, PlacementType};
 use windlass_api::scoped::PolicySnapshot;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::{PolicySnapshotSpec, PolicySnapshotStatus};
 
 use crate::placement::picture::Picture;
 use crate::placement::policy::{PolicyPlan, decided_generation, plan};
-use jiff::Timestamp;
-use windlass_api::scoped::{Binding, Placement};
 
 fn pick_n(number: i32) -> PlacementPolicy {
     PlacementPolicy {

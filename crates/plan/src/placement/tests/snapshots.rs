@@ -3,11 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use proptest::prelude::*;
 use serde_json::json;
+use windlass_api::binding::BindingStatus;
 use windlass_api::labels;
+use windlass_api::placement::{RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::SnapshotMeta;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -15,10 +19,6 @@ use crate::packing::PART_LIMIT;
 use crate::placement::picture::Picture;
 use crate::placement::versions::{SnapshotPlan, plan};
 use crate::snapshots::{Groups, meta_of};
-use jiff::Timestamp;
-use windlass_api::binding::BindingStatus;
-use windlass_api::placement::{RolloutStrategy, RolloutStrategyType};
-use windlass_api::scoped::{Binding, Placement};
 
 /// The snapshot objects that exist, by name.
 type Store = BTreeMap<String, Arc<SnapshotMeta>>;
