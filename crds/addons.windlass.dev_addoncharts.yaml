@@ -35,7 +35,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: AddonChart is one chart that an AddonRepository offers, and its versions. Written by the hub alone.
+        description: AddonChart lists the versions of one chart in an AddonRepository. Only the hub writes it.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -49,53 +49,53 @@ spec:
             description: Desired state.
             properties:
               chart:
-                description: Name of the chart, as the repository spells it.
+                description: Name of the chart, as it appears in the repository.
                 maxLength: 250
                 type: string
               description:
-                description: What the newest version says of itself, at most 500 characters.
+                description: Description of the newest version, at most 500 characters.
                 maxLength: 2048
                 type: string
               latest:
-                description: The newest version that is neither a prerelease nor deprecated; if all are, the newest.
+                description: The newest version that is neither a prerelease nor deprecated. If there is none, this is the newest version.
                 maxLength: 256
                 type: string
               omittedVersions:
                 description: |-
-                  How many versions the repository has besides, for the list is bounded: those that Addons use are
-                  kept first, then the newest.
+                  Number of versions that do not fit in the list. The hub first keeps the versions that Addons use, then the
+                  newest.
                 format: int32
                 type: integer
               repository:
-                description: The AddonRepository.
+                description: Name of the AddonRepository.
                 maxLength: 253
                 type: string
               versions:
-                description: Newest first, by semantic version.
+                description: Versions of the chart, sorted by semantic version, newest first.
                 items:
                   description: One version of a chart.
                   properties:
                     appVersion:
-                      description: Version of what is in the chart.
+                      description: Version of the application in the chart.
                       maxLength: 256
                       type: string
                     created:
-                      description: When it was made, by the repository's word.
+                      description: Creation time that the repository reports.
                       format: date-time
                       type: string
                     deprecated:
-                      description: The repository says that it should not be used any more.
+                      description: Whether the repository marks this version as deprecated.
                       type: boolean
                     digest:
-                      description: SHA-256 of the chart's archive (classic), or digest of its manifest with `sha256:` before it (OCI).
+                      description: SHA-256 of the chart's archive (classic), or digest of its manifest with the prefix `sha256:` (OCI).
                       maxLength: 140
                       type: string
                     kubeVersion:
-                      description: Versions of Kubernetes that it says it runs on.
+                      description: Kubernetes versions that the chart declares support for.
                       maxLength: 256
                       type: string
                     library:
-                      description: 'A library chart: it can''t be placed by itself.'
+                      description: Whether this is a library chart. You can't place a library chart by itself.
                       type: boolean
                     unavailable:
                       description: Why a listed version can't be placed.
@@ -105,14 +105,14 @@ spec:
                       - ResolvePending
                       type: string
                     urls:
-                      description: Where its archive is, relative to the repository's url or absolute; the first is used.
+                      description: URLs of the archive, absolute or relative to the repository's URL. The hub uses the first one.
                       items:
                         maxLength: 2048
                         type: string
                       maxItems: 4
                       type: array
                     version:
-                      description: As the repository spells it.
+                      description: The version, as it appears in the repository.
                       maxLength: 256
                       type: string
                   required:

@@ -44,8 +44,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          AddonRepository is a repository of Helm charts, classic (`https://`, `http://`) or OCI (`oci://`), that
-          the hub watches. What it offers stands as AddonCharts.
+          AddonRepository is a Helm chart repository that the hub watches, either classic (`https://`, `http://`) or OCI
+          (`oci://`). The hub lists its charts as AddonCharts.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -60,11 +60,11 @@ spec:
             properties:
               certSecretRef:
                 description: |-
-                  Secret in the hub's namespace with `ca.crt`, and with `tls.crt` and `tls.key` where the server asks
-                  for a client's certificate.
+                  Secret in the hub's namespace with `ca.crt`. Add `tls.crt` and `tls.key` if the server requires a client
+                  certificate.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the Secret.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -73,8 +73,8 @@ spec:
                 type: object
               charts:
                 description: |-
-                  Which charts: of a classic repository only these are kept; below an OCI url these names are looked
-                  up. Absent means all that a classic repository has, and the one chart that an OCI url names.
+                  Names of the charts. For a classic repository, the hub keeps only these charts. For OCI, it looks them up under
+                  the URL. Defaults to all charts of a classic repository, or to the one chart that an OCI URL names.
                 items:
                   maxLength: 250
                   minLength: 1
@@ -84,10 +84,10 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               insecureSkipVerify:
-                description: Does not check the server's certificate; absent means it is checked.
+                description: If true, the hub does not verify the server's certificate. Defaults to false.
                 type: boolean
               interval:
-                description: How often the repository is read, such as `10m`; absent means 5m. At least 30s, at most 24h.
+                description: How often the hub reads the repository, such as `10m`. Must be from 30s to 24h. Defaults to 5m.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
@@ -95,20 +95,20 @@ spec:
                   rule: self.matches('^((0|[1-9][0-9]*)(\\.[0-9]+)?(s|m|h))+$') && duration(self) >= duration('30s') && duration(self) <= duration('24h')
               maxVersions:
                 description: |-
-                  How many versions of each chart are kept, newest first; absent means 250. Those that Addons use are
-                  kept besides.
+                  Number of versions to keep for each chart, newest first. Defaults to 250. The hub also keeps the versions that
+                  Addons use.
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               plainHTTP:
-                description: 'OCI only: whether the registry speaks plain HTTP; absent means that it does on a loopback host alone.'
+                description: Whether the registry uses plain HTTP (OCI only). Defaults to true for a loopback host, and to false otherwise.
                 type: boolean
               secretRef:
                 description: Secret in the hub's namespace with `username` and `password`, or `token`, or `.dockerconfigjson`.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the Secret.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -116,10 +116,10 @@ spec:
                 - name
                 type: object
               suspend:
-                description: Makes no attempt while true. What is placed stays as it is.
+                description: If true, the hub stops reading the repository. Placed resources stay unchanged.
                 type: boolean
               timeout:
-                description: How long one reading may take, such as `2m`; absent means 60s. At least 1s, at most 10m.
+                description: Time limit for one read of the repository, such as `2m`. Must be from 1s to 10m. Defaults to 60s.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
@@ -127,9 +127,9 @@ spec:
                   rule: self.matches('^((0|[1-9][0-9]*)(\\.[0-9]+)?(s|m|h))+$') && duration(self) >= duration('1s') && duration(self) <= duration('10m')
               url:
                 description: |-
-                  Where it is: `https://host/path` or `http://host/path` of a classic repository, whose index is
-                  `index.yaml` below it; or `oci://host/path/chart` of one chart in a registry, `oci://host/path` with
-                  `charts` of several. Without user name or password: those stand in the Secret of `secretRef`.
+                  URL of the repository. For a classic repository, use the `https://host/path` or `http://host/path` that contains
+                  `index.yaml`. For a registry, use `oci://host/path/chart` for one chart, or `oci://host/path` with `charts` for
+                  several. Put the user name and password in the Secret that `secretRef` names, not in the URL.
                 maxLength: 2048
                 minLength: 1
                 pattern: ^(https?|oci)://.+$
@@ -143,19 +143,17 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Observed state. What the hub knows of a repository. Written by the hub alone.
+            description: Observed state. Only the hub writes the status of a repository.
             properties:
               attemptedSpecDigest:
-                description: 'The same of the last attempt, whatever came of it: with another one, an attempt is due at once.'
+                description: Digest of the settings of the last attempt, successful or not. If they change, the hub tries again immediately.
                 type: string
               chartCount:
-                description: How many charts it offers; absent until it was read once.
+                description: Number of charts in the repository. Unset until the first successful read.
                 format: int32
                 type: integer
               conditions:
-                description: |-
-                  Ready, Synced, and at most one of Reconciling and Stalled; those two are absent when they do not
-                  apply.
+                description: Ready, Synced, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -202,41 +200,41 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               consecutiveFetchFailures:
-                description: How many attempts in a row have failed to read it; stays at 5.
+                description: Number of consecutive failed attempts to read the repository. The count stops at 5.
                 format: int32
                 type: integer
               fetchedSpecDigest:
                 description: |-
-                  Digest of what decides where and as whom it was read then: url, charts, TLS options and the
-                  Secrets, of whose content it gives no hint. What was read with others is no evidence that these work.
+                  Digest of the settings of the last successful read: url, charts, TLS options and Secrets. It reveals nothing
+                  about the content of the Secrets. A read with other settings does not prove that the current ones work.
                 type: string
               firstSkippedEntries:
-                description: The first of them, each as chart and version; the hub's log has more.
+                description: Chart and version of the first skipped entries. The hub's log lists more.
                 items:
                   type: string
                 maxItems: 5
                 type: array
               lastHandledSyncRequest:
-                description: Value of the annotation `windlass.dev/sync-requested-at` that the last attempt answered.
+                description: Value of the annotation `windlass.dev/sync-requested-at` that the last attempt handled.
                 type: string
               lastSuccessfulFetchTime:
-                description: When the repository was last read.
+                description: When the hub last read the repository.
                 format: date-time
                 type: string
               lastSuccessfulSyncTime:
-                description: When the repository was last read and all AddonCharts written.
+                description: When the hub last read the repository and wrote all AddonCharts.
                 format: date-time
                 type: string
               nextSyncTime:
-                description: When the next attempt is due. Absent means now.
+                description: When the next attempt is due. If unset, it is due now.
                 format: date-time
                 type: string
               observedGeneration:
-                description: Generation that the status is about.
+                description: Generation that this status describes.
                 format: int64
                 type: integer
               skippedEntries:
-                description: How many entries were left out when it was last read, for they have no valid name or version.
+                description: Number of entries that the last read skipped because they have no valid name or version.
                 format: int32
                 type: integer
             type: object

@@ -42,7 +42,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Addon is a chart of an AddonRepository, rendered with the values given and placed on member clusters.
+        description: Addon renders a chart from an AddonRepository with the given values and places it on member clusters.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -56,10 +56,10 @@ spec:
             description: Desired state.
             properties:
               capabilities:
-                description: What the chart is told about the clusters; absent means what Helm assumes by itself.
+                description: Cluster capabilities to render the chart with. If unset, Helm uses its defaults.
                 properties:
                   apiVersions:
-                    description: API versions that the clusters have besides those of Kubernetes, such as `monitoring.coreos.com/v1`.
+                    description: API versions that the clusters serve in addition to the built-in ones, such as `monitoring.coreos.com/v1`.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -74,22 +74,22 @@ spec:
                     type: string
                 type: object
               chart:
-                description: The chart.
+                description: The chart to render.
                 properties:
                   name:
-                    description: Name of the chart, as the repository spells it.
+                    description: Name of the chart, as it appears in the repository.
                     maxLength: 250
                     minLength: 1
                     type: string
                   repository:
-                    description: The AddonRepository.
+                    description: Name of the AddonRepository.
                     maxLength: 253
                     minLength: 1
                     type: string
                   version:
                     description: |-
-                      One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2`, `1.2.x`; absent
-                      means the newest that is no prerelease.
+                      One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2` or `1.2.x`. Defaults to the
+                      newest version that is not a prerelease.
                     maxLength: 256
                     type: string
                 required:
@@ -98,8 +98,8 @@ spec:
                 type: object
               namespace:
                 description: |-
-                  Namespace that the chart is rendered for, on the hub and on the members. The hub makes it if it is
-                  not there, and never removes it.
+                  Namespace to render the chart for, on the hub and on the members. The hub creates it if it does not exist, and
+                  never deletes it.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -108,16 +108,16 @@ spec:
                 - message: namespace is immutable; create another Addon
                   rule: self == oldSelf
               placement:
-                description: Where it goes.
+                description: Where to place the rendered chart.
                 properties:
                   inline:
-                    description: The hub makes a ClusterResourcePlacement with this, of the Addon's name with `addon-` before it.
+                    description: Settings for a ClusterResourcePlacement that the hub creates. It has the Addon's name with the prefix `addon-`.
                     properties:
                       policy:
-                        description: Which clusters; absent means all.
+                        description: Policy that selects the clusters. Defaults to all clusters.
                         properties:
                           affinity:
-                            description: What the clusters must or should be like.
+                            description: Requirements and preferences for clusters.
                             properties:
                               clusterAffinity:
                                 description: Affinity to member clusters.
@@ -125,10 +125,10 @@ spec:
                                   preferredDuringSchedulingIgnoredDuringExecution:
                                     description: The weights of all matching terms add up to a cluster's score.
                                     items:
-                                      description: A weighted wish.
+                                      description: A weighted preference.
                                       properties:
                                         preference:
-                                          description: What a matching cluster is like.
+                                          description: Term that describes the preferred clusters.
                                           properties:
                                             labelSelector:
                                               description: Labels of the MemberCluster.
@@ -164,12 +164,12 @@ spec:
                                               type: object
                                               x-kubernetes-map-type: atomic
                                             propertySelector:
-                                              description: Numeric tests of cluster properties; only in required terms.
+                                              description: Numeric requirements on cluster properties. Allowed only in required terms.
                                               properties:
                                                 matchExpressions:
-                                                  description: The tests; all have to hold.
+                                                  description: The requirements. A cluster must meet all of them.
                                                   items:
-                                                    description: One numeric test.
+                                                    description: A numeric requirement on one property.
                                                     properties:
                                                       name:
                                                         description: Name of the property.
@@ -193,7 +193,7 @@ spec:
                                               - matchExpressions
                                               type: object
                                             propertySorter:
-                                              description: Ranks clusters by a property; only in preferred terms.
+                                              description: Ranks clusters by a property. Allowed only in preferred terms.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -210,7 +210,7 @@ spec:
                                               type: object
                                           type: object
                                         weight:
-                                          description: Score of a match; negative repels.
+                                          description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                           format: int32
                                           maximum: 100
                                           minimum: -100
@@ -221,12 +221,12 @@ spec:
                                       type: object
                                     type: array
                                   requiredDuringSchedulingIgnoredDuringExecution:
-                                    description: A cluster that matches none of the terms is not chosen.
+                                    description: The scheduler does not choose a cluster that matches none of the terms.
                                     properties:
                                       clusterSelectorTerms:
-                                        description: The terms; any one suffices.
+                                        description: Selector terms. A cluster must match at least one.
                                         items:
-                                          description: Describes clusters by labels and properties; all parts have to hold.
+                                          description: Selects clusters by labels and properties. A cluster must match all parts.
                                           properties:
                                             labelSelector:
                                               description: Labels of the MemberCluster.
@@ -262,12 +262,12 @@ spec:
                                               type: object
                                               x-kubernetes-map-type: atomic
                                             propertySelector:
-                                              description: Numeric tests of cluster properties; only in required terms.
+                                              description: Numeric requirements on cluster properties. Allowed only in required terms.
                                               properties:
                                                 matchExpressions:
-                                                  description: The tests; all have to hold.
+                                                  description: The requirements. A cluster must meet all of them.
                                                   items:
-                                                    description: One numeric test.
+                                                    description: A numeric requirement on one property.
                                                     properties:
                                                       name:
                                                         description: Name of the property.
@@ -291,7 +291,7 @@ spec:
                                               - matchExpressions
                                               type: object
                                             propertySorter:
-                                              description: Ranks clusters by a property; only in preferred terms.
+                                              description: Ranks clusters by a property. Allowed only in preferred terms.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -315,28 +315,28 @@ spec:
                                 type: object
                             type: object
                           clusterNames:
-                            description: The clusters of PickFixed.
+                            description: Names of the clusters to select with PickFixed.
                             items:
                               type: string
                             maxItems: 100
                             type: array
                           numberOfClusters:
-                            description: How many clusters PickN wants.
+                            description: Number of clusters to select with PickN.
                             format: int32
                             minimum: 0
                             type: integer
                           placementType:
                             default: PickAll
-                            description: How clusters are chosen.
+                            description: How the scheduler chooses clusters.
                             enum:
                             - PickAll
                             - PickN
                             - PickFixed
                             type: string
                           tolerations:
-                            description: Taints that do not keep the placement away.
+                            description: Taints that the placement tolerates.
                             items:
-                              description: Lets a placement onto clusters with a taint.
+                              description: Allows a placement on clusters that have a matching taint.
                               properties:
                                 effect:
                                   description: Effect of a taint.
@@ -344,11 +344,11 @@ spec:
                                   - NoSchedule
                                   type: string
                                 key:
-                                  description: Taint key; empty with `Exists` means every taint.
+                                  description: Taint key. An empty key with `Exists` matches every taint.
                                   type: string
                                 operator:
                                   default: Equal
-                                  description: Comparison of a [`Toleration`].
+                                  description: How a toleration matches a taint.
                                   enum:
                                   - Equal
                                   - Exists
@@ -380,7 +380,7 @@ spec:
                                   type: string
                                 whenUnsatisfiable:
                                   default: DoNotSchedule
-                                  description: What happens when a spread constraint can't be met.
+                                  description: How the scheduler handles a spread constraint that it can't satisfy.
                                   enum:
                                   - DoNotSchedule
                                   - ScheduleAnyway
@@ -394,10 +394,10 @@ spec:
                         description: How a change rolls out.
                         properties:
                           applyStrategy:
-                            description: How manifests are applied on the members.
+                            description: How to apply manifests on the members.
                             properties:
                               allowCoOwnership:
-                                description: Owners other than ours are permitted on the object.
+                                description: Whether an object may have owners other than Windlass.
                                 type: boolean
                               comparisonOption:
                                 default: PartialComparison
@@ -410,7 +410,7 @@ spec:
                                 description: Options of server-side apply.
                                 properties:
                                   force:
-                                    description: Conflicts are resolved in our favour.
+                                    description: If true, Windlass takes over conflicting fields.
                                     type: boolean
                                 type: object
                               type:
@@ -423,14 +423,14 @@ spec:
                                 type: string
                               whenToApply:
                                 default: Always
-                                description: Whether drifted objects are overwritten.
+                                description: Whether to overwrite drifted objects.
                                 enum:
                                 - Always
                                 - IfNotDrifted
                                 type: string
                               whenToTakeOver:
                                 default: Always
-                                description: What happens to objects that exist already and are not ours.
+                                description: How to handle existing objects that Windlass does not own.
                                 enum:
                                 - Always
                                 - IfNoDiff
@@ -438,11 +438,11 @@ spec:
                                 type: string
                             type: object
                           deleteStrategy:
-                            description: What happens on the members when the placement is deleted.
+                            description: How to handle placed objects when the placement is deleted.
                             properties:
                               propagationPolicy:
                                 default: Delete
-                                description: Whether placed objects are removed or left.
+                                description: Whether to delete or keep placed objects.
                                 enum:
                                 - Abandon
                                 - Delete
@@ -450,16 +450,16 @@ spec:
                             type: object
                           ignoreDifferences:
                             description: |-
-                              Extension: fields that are left to the clusters. They are set when an object is created; later differences are
-                              ignored.
+                              Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
+                              differences.
                             items:
-                              description: 'Extension: fields of some objects that are left to the clusters.'
+                              description: 'Extension: fields of the matching objects that the clusters control.'
                               properties:
                                 group:
-                                  description: API group; absent means the core group.
+                                  description: API group. Defaults to the core group.
                                   type: string
                                 jsonPointers:
-                                  description: 'The fields, as JSON pointers: /spec/replicas.'
+                                  description: Fields to ignore, as JSON pointers such as /spec/replicas.
                                   items:
                                     pattern: ^/
                                     type: string
@@ -469,10 +469,10 @@ spec:
                                   description: Kind.
                                   type: string
                                 name:
-                                  description: Name; absent means every object of the kind.
+                                  description: Name of the object. If unset, every object of the kind matches.
                                   type: string
                                 namespace:
-                                  description: Namespace; absent means every one.
+                                  description: Namespace of the objects. If unset, all namespaces match.
                                   type: string
                               required:
                               - jsonPointers
@@ -480,7 +480,7 @@ spec:
                               type: object
                             type: array
                           reportBackStrategy:
-                            description: Whether member status is mirrored to the hub.
+                            description: Whether to mirror the status of placed objects to the hub.
                             properties:
                               destination:
                                 description: Where the mirrored status goes.
@@ -490,7 +490,7 @@ spec:
                                 type: string
                               type:
                                 default: Disabled
-                                description: Mirror, or not.
+                                description: Whether to mirror the status of placed objects to the hub.
                                 enum:
                                 - Disabled
                                 - Mirror
@@ -502,7 +502,7 @@ spec:
                             - message: when reportBackStrategy.type is Mirror, a destination must be specified
                               rule: '!(self.type == ''Mirror'' && !has(self.destination))'
                           rollingUpdate:
-                            description: Bounds of a rolling update; only with type RollingUpdate.
+                            description: Limits of a rolling update. Allowed only with type RollingUpdate.
                             properties:
                               maxSurge:
                                 anyOf:
@@ -517,7 +517,7 @@ spec:
                                 - type: integer
                                 - type: string
                                 default: 25%
-                                description: 'Clusters that may be not ready: a number, or a percentage of the target, rounded up.'
+                                description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
                                 pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                                 x-kubernetes-int-or-string: true
                               unavailablePeriodSeconds:
@@ -528,14 +528,13 @@ spec:
                             type: object
                           timeout:
                             description: |-
-                              Extension: how long a cluster that answers may take to be ready with what it was given, as 10m or
-                              1h30m. Then its first condition that is not True gets the reason Timeout. Absent means 10m; 0s: there
-                              is no limit.
+                              Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
+                              that, its first condition that is not True gets the reason Timeout. Defaults to 10m. Use 0s for no limit.
                             pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                             type: string
                           type:
                             default: RollingUpdate
-                            description: Who rolls out.
+                            description: Type of the rollout, which determines who drives it.
                             enum:
                             - RollingUpdate
                             - External
@@ -546,12 +545,10 @@ spec:
                         type: object
                     type: object
                   ref:
-                    description: |-
-                      A ClusterResourcePlacement of the user's that selects what the Addon makes, by the label
-                      `addons.windlass.dev/addon`.
+                    description: Your own ClusterResourcePlacement, which selects the Addon's objects by the label `addons.windlass.dev/addon`.
                     properties:
                       name:
-                        description: Its name.
+                        description: Name of the ClusterResourcePlacement.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -562,18 +559,18 @@ spec:
                 x-kubernetes-validations:
                 - message: exactly one of ref and inline must be set
                   rule: has(self.ref) != has(self.inline)
-                - message: which placement it is is immutable, for another one would take off what this one has placed; create another Addon
+                - message: the choice of placement is immutable because a change would remove the placed resources; create another Addon
                   rule: has(self.ref) == has(oldSelf.ref) && (!has(self.ref) || self.ref.name == oldSelf.ref.name)
               releaseName:
-                description: Name that the chart is rendered with, Helm's release name; absent means that of the Addon.
+                description: Helm release name to render the chart with. Defaults to the name of the Addon.
                 maxLength: 53
                 minLength: 1
                 pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
                 type: string
               reservedNamespaces:
                 description: |-
-                  Reserved namespaces that the chart may write to, such as `kube-system`. Never one of the hub's own (`fleet-*`,
-                  `windlass-*`).
+                  Reserved namespaces that the chart may write to, such as `kube-system`. The hub's own namespaces (`fleet-*`,
+                  `windlass-*`) are not allowed.
                 items:
                   maxLength: 63
                   minLength: 1
@@ -586,22 +583,22 @@ spec:
                   rule: self.all(n, !n.startsWith('fleet-') && !n.startsWith('windlass-'))
               timeout:
                 description: |-
-                  How long it may take until what the Addon asks for is available on every cluster, such as `30m`; absent
-                  means that there is no limit. Then Ready is False with reason `Timeout`, and Stalled says so; the hub goes
-                  on all the same. At least 1s, at most 168h.
+                  Time limit for the Addon to become available on every cluster, such as `30m`. After that, Ready is False with
+                  reason `Timeout` and Stalled reports the timeout, but the hub keeps trying. Must be from 1s to 168h. If unset,
+                  there is no limit.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
                 - message: timeout must be a duration from 1s to 168h, such as 30m
                   rule: self.matches('^((0|[1-9][0-9]*)(\\.[0-9]+)?(s|m|h))+$') && duration(self) >= duration('1s') && duration(self) <= duration('168h')
               updatePolicy:
-                description: What becomes of newer versions.
+                description: How the hub handles newer versions of the chart.
                 enum:
                 - Manual
                 - Automatic
                 type: string
               values:
-                description: Values, over those of the chart.
+                description: Values that override the chart's defaults.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -615,40 +612,40 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Observed state. What the hub knows of an Addon. Written by the hub alone.
+            description: Observed state. Only the hub writes the status of an Addon.
             properties:
               assumedKinds:
                 description: |-
-                  Kinds in the render, as `kind.group`, of which neither Kubernetes, nor the chart, nor the hub knows whether
-                  they live in a namespace: it is assumed that they do. Their CRDs on the hub would tell. At most 20.
+                  Rendered kinds, as `kind.group`, that the hub assumes are namespaced because neither Kubernetes, the chart nor
+                  the hub defines their scope. To define it, install their CRDs on the hub. Lists at most 20.
                 items:
                   type: string
                 type: array
               availableVersion:
                 description: |-
-                  A newer version within the range, or that version published anew, that `updatePolicy: Manual` holds
-                  back.
+                  Version that `updatePolicy: Manual` holds back: a newer one in the range, or the current one if it was
+                  republished.
                 type: string
               chartDigest:
-                description: SHA-256 of that chart's archive, or digest of its manifest (OCI).
+                description: SHA-256 of the chart's archive, or digest of its manifest (OCI).
                 type: string
               chosenFor:
-                description: The repository, chart and range that [`Self::version`] was chosen for.
+                description: The repository, chart and range for which the hub chose `version`.
                 properties:
                   name:
-                    description: Name of the chart, as the repository spells it.
+                    description: Name of the chart, as it appears in the repository.
                     maxLength: 250
                     minLength: 1
                     type: string
                   repository:
-                    description: The AddonRepository.
+                    description: Name of the AddonRepository.
                     maxLength: 253
                     minLength: 1
                     type: string
                   version:
                     description: |-
-                      One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2`, `1.2.x`; absent
-                      means the newest that is no prerelease.
+                      One version, such as `1.2.3`, or a range, such as `^1.2`, `~1.2.0`, `>=1.2 <2` or `1.2.x`. Defaults to the
+                      newest version that is not a prerelease.
                     maxLength: 256
                     type: string
                 required:
@@ -656,9 +653,7 @@ spec:
                 - repository
                 type: object
               conditions:
-                description: |-
-                  Ready, Rendered, and at most one of Reconciling and Stalled; those two are absent when they do not
-                  apply.
+                description: Ready, Rendered, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -705,24 +700,24 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               consecutiveFailures:
-                description: How many attempts in a row have failed for a passing reason.
+                description: Number of consecutive attempts that failed with a transient error.
                 format: int32
                 type: integer
               envelopes:
                 description: |-
-                  The envelopes that hold the render. Only what is in them as listed here is placed; while one of them is
-                  not so yet, its placement keeps what it has.
+                  Envelopes that hold the rendered objects. The hub places their content only if it matches this list. Until every
+                  envelope matches, the placement keeps its current resources.
                 items:
-                  description: 'An envelope that an Addon has made: a ResourceEnvelope, or without a namespace a ClusterResourceEnvelope.'
+                  description: 'An envelope created for an Addon: a ResourceEnvelope, or a ClusterResourceEnvelope if it has no namespace.'
                   properties:
                     digest:
-                      description: SHA-256 of what it holds.
+                      description: SHA-256 of the envelope's content.
                       type: string
                     name:
-                      description: Its name.
+                      description: Name of the envelope.
                       type: string
                     namespace:
-                      description: Its namespace.
+                      description: Namespace of the envelope.
                       type: string
                   required:
                   - digest
@@ -731,53 +726,53 @@ spec:
                 maxItems: 1000
                 type: array
               helmVersion:
-                description: Version of Helm that rendered it.
+                description: Version of Helm that rendered the chart.
                 type: string
               nextAttemptTime:
-                description: When the next attempt is due, after a failed one.
+                description: When the hub retries after a failed attempt.
                 format: date-time
                 type: string
               notReproducible:
                 description: |-
-                  The chart renders differently each time it is asked: random values or dates are in it. They change
-                  only when something else does.
+                  Whether the chart renders differently each time because it contains random values or dates. These values change
+                  only when something else changes.
                 type: boolean
               objects:
                 additionalProperties:
                   format: int32
                   type: integer
-                description: How many objects of each kind the render has.
+                description: Number of rendered objects of each kind.
                 type: object
               observedGeneration:
-                description: Generation that the status is about.
+                description: Generation that this status describes.
                 format: int64
                 type: integer
               placement:
-                description: The ClusterResourcePlacement.
+                description: Name of the ClusterResourcePlacement.
                 type: string
               processingDigest:
                 description: |-
-                  Digest (hex SHA-256) of what it is, or was last, to come to: its spec, and the chart and render that were
-                  chosen for that.
+                  Digest (hex SHA-256) of the current or most recent desired state: the spec, the chart chosen for it and the
+                  rendered output.
                 type: string
               processingSince:
-                description: Since when the Addon has not been ready with what it is to come to; absent while it is.
+                description: Time since which the Addon has not been ready in its desired state. Unset while it is ready.
                 format: date-time
                 type: string
               renderDigest:
-                description: 'Digest of all that the render depends on: chart, values, names, Helm''s version, capabilities.'
+                description: 'Digest of all rendering inputs: chart, values, names, Helm version and capabilities.'
                 type: string
               renderedAt:
-                description: When that was rendered.
+                description: When the hub rendered the chart.
                 format: date-time
                 type: string
               skippedHooks:
-                description: Hooks of the chart that are left out, as `kind/name (events)`; at most 50.
+                description: Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.
                 items:
                   type: string
                 type: array
               version:
-                description: Version of the chart that is rendered and handed to the placement, as the repository spells it.
+                description: Chart version that the hub rendered and passed to the placement, as it appears in the repository.
                 type: string
             type: object
         required:

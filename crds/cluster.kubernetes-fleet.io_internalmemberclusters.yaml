@@ -25,7 +25,9 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: InternalMemberCluster is where a member's agent learns whether it belongs to the fleet, and reports.
+        description: |-
+          InternalMemberCluster tells a member's agent whether the cluster belongs to the fleet, and holds the agent's
+          reports.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -46,18 +48,18 @@ spec:
                 minimum: 1
                 type: integer
               state:
-                description: Whether the cluster is to be in the fleet.
+                description: Whether the cluster should be in the fleet.
                 type: string
             required:
             - state
             type: object
           status:
-            description: Observed state. What the member's agents report.
+            description: Observed state. The member's agents report this status.
             properties:
               agentStatus:
                 description: One entry per agent.
                 items:
-                  description: What one agent reported.
+                  description: Status that one agent reported.
                   properties:
                     conditions:
                       description: Joined, Healthy.
@@ -107,18 +109,18 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     lastReceivedHeartbeat:
-                      description: Last time the member was heard of.
+                      description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
                     type:
-                      description: '`MemberAgent` and others.'
+                      description: Type of the agent, such as `MemberAgent`.
                       type: string
                   required:
                   - type
                   type: object
                 type: array
               conditions:
-                description: Whether the properties could be collected.
+                description: Conditions that show whether the agent could collect the properties.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -171,11 +173,11 @@ spec:
                   description: Value of a property.
                   properties:
                     observationTime:
-                      description: When it was read.
+                      description: When the value was observed.
                       format: date-time
                       type: string
                     value:
-                      description: The value; a quantity where selectors use it.
+                      description: Value of the property. Must be a quantity if selectors use it.
                       type: string
                   required:
                   - observationTime
@@ -184,7 +186,7 @@ spec:
                 description: Properties by name, such as `kubernetes-fleet.io/node-count`.
                 type: object
               resourceUsage:
-                description: Capacity and use.
+                description: Resource capacity and usage.
                 properties:
                   allocatable:
                     additionalProperties:
@@ -193,7 +195,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods may use.
+                    description: Resources that pods may use.
                     type: object
                   available:
                     additionalProperties:
@@ -202,7 +204,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods have not requested.
+                    description: Resources that pods have not requested.
                     type: object
                   capacity:
                     additionalProperties:
@@ -211,10 +213,10 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: Total of all nodes.
+                    description: Total capacity of all nodes.
                     type: object
                   observationTime:
-                    description: When it was read.
+                    description: When the usage was observed.
                     format: date-time
                     type: string
                 type: object
@@ -233,7 +235,9 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: InternalMemberCluster is where a member's agent learns whether it belongs to the fleet, and reports.
+        description: |-
+          InternalMemberCluster tells a member's agent whether the cluster belongs to the fleet, and holds the agent's
+          reports.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -254,18 +258,18 @@ spec:
                 minimum: 1
                 type: integer
               state:
-                description: Whether the cluster is to be in the fleet.
+                description: Whether the cluster should be in the fleet.
                 type: string
             required:
             - state
             type: object
           status:
-            description: Observed state. What the member's agents report.
+            description: Observed state. The member's agents report this status.
             properties:
               agentStatus:
                 description: One entry per agent.
                 items:
-                  description: What one agent reported.
+                  description: Status that one agent reported.
                   properties:
                     conditions:
                       description: Joined, Healthy.
@@ -315,18 +319,18 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     lastReceivedHeartbeat:
-                      description: Last time the member was heard of.
+                      description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
                     type:
-                      description: '`MemberAgent` and others.'
+                      description: Type of the agent, such as `MemberAgent`.
                       type: string
                   required:
                   - type
                   type: object
                 type: array
               conditions:
-                description: Whether the properties could be collected.
+                description: Conditions that show whether the agent could collect the properties.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -379,11 +383,11 @@ spec:
                   description: Value of a property.
                   properties:
                     observationTime:
-                      description: When it was read.
+                      description: When the value was observed.
                       format: date-time
                       type: string
                     value:
-                      description: The value; a quantity where selectors use it.
+                      description: Value of the property. Must be a quantity if selectors use it.
                       type: string
                   required:
                   - observationTime
@@ -392,7 +396,7 @@ spec:
                 description: Properties by name, such as `kubernetes-fleet.io/node-count`.
                 type: object
               resourceUsage:
-                description: Capacity and use.
+                description: Resource capacity and usage.
                 properties:
                   allocatable:
                     additionalProperties:
@@ -401,7 +405,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods may use.
+                    description: Resources that pods may use.
                     type: object
                   available:
                     additionalProperties:
@@ -410,7 +414,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods have not requested.
+                    description: Resources that pods have not requested.
                     type: object
                   capacity:
                     additionalProperties:
@@ -419,10 +423,10 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: Total of all nodes.
+                    description: Total capacity of all nodes.
                     type: object
                   observationTime:
-                    description: When it was read.
+                    description: When the usage was observed.
                     format: date-time
                     type: string
                 type: object

@@ -48,7 +48,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: MemberCluster is a cluster that has joined, or is to join, the fleet.
+        description: MemberCluster is a cluster that has joined the fleet or will join it.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -80,7 +80,7 @@ spec:
                 minimum: 1
                 type: integer
               identity:
-                description: Identity with which the member's agent reaches the hub.
+                description: Identity that the member's agent uses to access the hub.
                 properties:
                   apiGroup:
                     description: API group of the subject.
@@ -100,21 +100,21 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               taints:
-                description: What keeps placements away.
+                description: Taints that keep placements off the cluster.
                 items:
-                  description: Keeps placements that don't tolerate it away.
+                  description: A taint repels placements that don't tolerate it.
                   properties:
                     effect:
-                      description: Effect.
+                      description: Effect of the taint.
                       enum:
                       - NoSchedule
                       type: string
                     key:
-                      description: Key.
+                      description: Key of the taint.
                       maxLength: 317
                       type: string
                     value:
-                      description: Value.
+                      description: Value of the taint.
                       maxLength: 63
                       type: string
                   required:
@@ -129,18 +129,18 @@ spec:
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
-                - message: taints must not be the same twice
+                - message: taints must not contain duplicates
                   rule: self.all(x, self.exists_one(y, x == y))
             required:
             - identity
             type: object
           status:
-            description: Observed state. What is known of a member cluster.
+            description: Observed state. Latest information about the member cluster.
             properties:
               agentStatus:
                 description: One entry per agent.
                 items:
-                  description: What one agent reported.
+                  description: Status that one agent reported.
                   properties:
                     conditions:
                       description: Joined, Healthy.
@@ -190,11 +190,11 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     lastReceivedHeartbeat:
-                      description: Last time the member was heard of.
+                      description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
                     type:
-                      description: '`MemberAgent` and others.'
+                      description: Type of the agent, such as `MemberAgent`.
                       type: string
                   required:
                   - type
@@ -257,11 +257,11 @@ spec:
                   description: Value of a property.
                   properties:
                     observationTime:
-                      description: When it was read.
+                      description: When the value was observed.
                       format: date-time
                       type: string
                     value:
-                      description: The value; a quantity where selectors use it.
+                      description: Value of the property. Must be a quantity if selectors use it.
                       type: string
                   required:
                   - observationTime
@@ -270,7 +270,7 @@ spec:
                 description: Properties by name, such as `kubernetes-fleet.io/node-count`.
                 type: object
               resourceUsage:
-                description: Capacity and use.
+                description: Resource capacity and usage.
                 properties:
                   allocatable:
                     additionalProperties:
@@ -279,7 +279,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods may use.
+                    description: Resources that pods may use.
                     type: object
                   available:
                     additionalProperties:
@@ -288,7 +288,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods have not requested.
+                    description: Resources that pods have not requested.
                     type: object
                   capacity:
                     additionalProperties:
@@ -297,10 +297,10 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: Total of all nodes.
+                    description: Total capacity of all nodes.
                     type: object
                   observationTime:
-                    description: When it was read.
+                    description: When the usage was observed.
                     format: date-time
                     type: string
                 type: object
@@ -345,7 +345,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: MemberCluster is a cluster that has joined, or is to join, the fleet.
+        description: MemberCluster is a cluster that has joined the fleet or will join it.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -377,7 +377,7 @@ spec:
                 minimum: 1
                 type: integer
               identity:
-                description: Identity with which the member's agent reaches the hub.
+                description: Identity that the member's agent uses to access the hub.
                 properties:
                   apiGroup:
                     description: API group of the subject.
@@ -397,21 +397,21 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               taints:
-                description: What keeps placements away.
+                description: Taints that keep placements off the cluster.
                 items:
-                  description: Keeps placements that don't tolerate it away.
+                  description: A taint repels placements that don't tolerate it.
                   properties:
                     effect:
-                      description: Effect.
+                      description: Effect of the taint.
                       enum:
                       - NoSchedule
                       type: string
                     key:
-                      description: Key.
+                      description: Key of the taint.
                       maxLength: 317
                       type: string
                     value:
-                      description: Value.
+                      description: Value of the taint.
                       maxLength: 63
                       type: string
                   required:
@@ -426,18 +426,18 @@ spec:
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
-                - message: taints must not be the same twice
+                - message: taints must not contain duplicates
                   rule: self.all(x, self.exists_one(y, x == y))
             required:
             - identity
             type: object
           status:
-            description: Observed state. What is known of a member cluster.
+            description: Observed state. Latest information about the member cluster.
             properties:
               agentStatus:
                 description: One entry per agent.
                 items:
-                  description: What one agent reported.
+                  description: Status that one agent reported.
                   properties:
                     conditions:
                       description: Joined, Healthy.
@@ -487,11 +487,11 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     lastReceivedHeartbeat:
-                      description: Last time the member was heard of.
+                      description: Time of the last heartbeat from the member.
                       format: date-time
                       type: string
                     type:
-                      description: '`MemberAgent` and others.'
+                      description: Type of the agent, such as `MemberAgent`.
                       type: string
                   required:
                   - type
@@ -554,11 +554,11 @@ spec:
                   description: Value of a property.
                   properties:
                     observationTime:
-                      description: When it was read.
+                      description: When the value was observed.
                       format: date-time
                       type: string
                     value:
-                      description: The value; a quantity where selectors use it.
+                      description: Value of the property. Must be a quantity if selectors use it.
                       type: string
                   required:
                   - observationTime
@@ -567,7 +567,7 @@ spec:
                 description: Properties by name, such as `kubernetes-fleet.io/node-count`.
                 type: object
               resourceUsage:
-                description: Capacity and use.
+                description: Resource capacity and usage.
                 properties:
                   allocatable:
                     additionalProperties:
@@ -576,7 +576,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods may use.
+                    description: Resources that pods may use.
                     type: object
                   available:
                     additionalProperties:
@@ -585,7 +585,7 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: What pods have not requested.
+                    description: Resources that pods have not requested.
                     type: object
                   capacity:
                     additionalProperties:
@@ -594,10 +594,10 @@ spec:
                       - type: string
                       pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                       x-kubernetes-int-or-string: true
-                    description: Total of all nodes.
+                    description: Total capacity of all nodes.
                     type: object
                   observationTime:
-                    description: When it was read.
+                    description: When the usage was observed.
                     format: date-time
                     type: string
                 type: object

@@ -43,18 +43,18 @@ spec:
             - workNamespace
             type: object
           status:
-            description: Observed state. The inventory.
+            description: Observed state. Inventory of applied objects.
             properties:
               appliedResources:
                 description: Every object that was, or is about to be, applied.
                 items:
-                  description: One object of the inventory.
+                  description: One object in the inventory.
                   properties:
                     digest:
                       description: 'Extension: digest of the manifest as last applied (hex SHA-256).'
                       type: string
                     generation:
-                      description: 'Extension: generation on the member after our last apply.'
+                      description: 'Extension: generation on the member after Windlass last applied the object.'
                       format: int64
                       type: integer
                     group:
@@ -64,7 +64,9 @@ spec:
                       description: Kind.
                       type: string
                     managesFields:
-                      description: 'Extension: of an object that was taken over, whether other field managers have given up the manifest''s fields.'
+                      description: |-
+                        Extension: whether other field managers have released the manifest's fields. Applies to objects that Windlass
+                        took over.
                       type: boolean
                     name:
                       description: Name.
@@ -76,7 +78,7 @@ spec:
                       description: Position among the manifests.
                       type: integer
                     origin:
-                      description: Whether we made an object or took it over.
+                      description: Whether Windlass created the object or took it over.
                       enum:
                       - Created
                       - Adopted
@@ -85,10 +87,10 @@ spec:
                       description: Plural name of the kind.
                       type: string
                     sourceUID:
-                      description: 'Extension: the first eight characters of the UID of the hub''s object that it was made from.'
+                      description: 'Extension: the first eight characters of the UID of the source object on the hub.'
                       type: string
                     uid:
-                      description: UID on the member; absent until applied.
+                      description: UID on the member. Unset until applied.
                       type: string
                     version:
                       description: API version.
@@ -135,18 +137,18 @@ spec:
             - workNamespace
             type: object
           status:
-            description: Observed state. The inventory.
+            description: Observed state. Inventory of applied objects.
             properties:
               appliedResources:
                 description: Every object that was, or is about to be, applied.
                 items:
-                  description: One object of the inventory.
+                  description: One object in the inventory.
                   properties:
                     digest:
                       description: 'Extension: digest of the manifest as last applied (hex SHA-256).'
                       type: string
                     generation:
-                      description: 'Extension: generation on the member after our last apply.'
+                      description: 'Extension: generation on the member after Windlass last applied the object.'
                       format: int64
                       type: integer
                     group:
@@ -156,7 +158,9 @@ spec:
                       description: Kind.
                       type: string
                     managesFields:
-                      description: 'Extension: of an object that was taken over, whether other field managers have given up the manifest''s fields.'
+                      description: |-
+                        Extension: whether other field managers have released the manifest's fields. Applies to objects that Windlass
+                        took over.
                       type: boolean
                     name:
                       description: Name.
@@ -168,7 +172,7 @@ spec:
                       description: Position among the manifests.
                       type: integer
                     origin:
-                      description: Whether we made an object or took it over.
+                      description: Whether Windlass created the object or took it over.
                       enum:
                       - Created
                       - Adopted
@@ -177,10 +181,10 @@ spec:
                       description: Plural name of the kind.
                       type: string
                     sourceUID:
-                      description: 'Extension: the first eight characters of the UID of the hub''s object that it was made from.'
+                      description: 'Extension: the first eight characters of the UID of the source object on the hub.'
                       type: string
                     uid:
-                      description: UID on the member; absent until applied.
+                      description: UID on the member. Unset until applied.
                       type: string
                     version:
                       description: API version.

@@ -34,7 +34,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: ClusterApprovalRequest asks a person whether a run may go on.
+        description: ClusterApprovalRequest asks a person whether a run may continue.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -51,7 +51,7 @@ spec:
                 description: Name of the run.
                 type: string
               targetStage:
-                description: Name of its stage.
+                description: Name of the stage.
                 type: string
             required:
             - parentStageRollout
@@ -61,15 +61,15 @@ spec:
             - message: the spec of an approval request is immutable
               rule: self == oldSelf
           status:
-            description: Observed state. What was answered.
+            description: Observed state. The response to the request.
             properties:
               approvedBy:
                 description: |-
-                  Extension: the user who approved, stamped at admission from the request; nobody can claim to be
-                  another.
+                  Extension: the user who approved. Admission records the name from the API request, so users can't claim another
+                  name.
                 type: string
               conditions:
-                description: Approved (a person writes it), ApprovalAccepted (the hub does).
+                description: A person sets Approved. The hub sets ApprovalAccepted.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -139,7 +139,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: ClusterApprovalRequest asks a person whether a run may go on.
+        description: ClusterApprovalRequest asks a person whether a run may continue.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -156,7 +156,7 @@ spec:
                 description: Name of the run.
                 type: string
               targetStage:
-                description: Name of its stage.
+                description: Name of the stage.
                 type: string
             required:
             - parentStageRollout
@@ -166,15 +166,15 @@ spec:
             - message: the spec of an approval request is immutable
               rule: self == oldSelf
           status:
-            description: Observed state. What was answered.
+            description: Observed state. The response to the request.
             properties:
               approvedBy:
                 description: |-
-                  Extension: the user who approved, stamped at admission from the request; nobody can claim to be
-                  another.
+                  Extension: the user who approved. Admission records the name from the API request, so users can't claim another
+                  name.
                 type: string
               conditions:
-                description: Approved (a person writes it), ApprovalAccepted (the hub does).
+                description: A person sets Approved. The hub sets ApprovalAccepted.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -244,7 +244,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: ClusterApprovalRequest asks a person whether a run may go on.
+        description: ClusterApprovalRequest asks a person whether a run may continue.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -261,7 +261,7 @@ spec:
                 description: Name of the run.
                 type: string
               targetStage:
-                description: Name of its stage.
+                description: Name of the stage.
                 type: string
             required:
             - parentStageRollout
@@ -271,15 +271,15 @@ spec:
             - message: the spec of an approval request is immutable
               rule: self == oldSelf
           status:
-            description: Observed state. What was answered.
+            description: Observed state. The response to the request.
             properties:
               approvedBy:
                 description: |-
-                  Extension: the user who approved, stamped at admission from the request; nobody can claim to be
-                  another.
+                  Extension: the user who approved. Admission records the name from the API request, so users can't claim another
+                  name.
                 type: string
               conditions:
-                description: Approved (a person writes it), ApprovalAccepted (the hub does).
+                description: A person sets Approved. The hub sets ApprovalAccepted.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -35,7 +35,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: ClusterResourceBinding says which snapshot of a placement one cluster runs, and how it fares there.
+        description: ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -49,10 +49,10 @@ spec:
             description: Desired state.
             properties:
               applyStrategy:
-                description: How manifests are applied there.
+                description: How to apply manifests on the cluster.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -65,7 +65,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -78,14 +78,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -93,16 +93,16 @@ spec:
                     type: string
                 type: object
               clusterDecision:
-                description: Why the cluster was chosen.
+                description: Why the scheduler chose the cluster.
                 properties:
                   clusterName:
-                    description: The cluster.
+                    description: Name of the cluster.
                     type: string
                   clusterScore:
-                    description: Its score; absent where nothing was scored.
+                    description: Score of the cluster. Unset if the scheduler did not score it.
                     properties:
                       affinityScore:
-                        description: Sum over the preferred affinity terms.
+                        description: Total score from the preferred affinity terms.
                         format: int32
                         type: integer
                       priorityScore:
@@ -111,10 +111,10 @@ spec:
                         type: integer
                     type: object
                   reason:
-                    description: Why, in words.
+                    description: Human-readable reason for the decision.
                     type: string
                   selected:
-                    description: Chosen or not.
+                    description: Whether the scheduler chose the cluster.
                     type: boolean
                 required:
                 - clusterName
@@ -143,16 +143,16 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs; empty until first rolled out.
+                description: Master resource snapshot that the cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
                 type: string
               state:
-                description: Where the binding stands in its life.
+                description: Lifecycle state of the binding.
                 type: string
               targetCluster:
-                description: The member cluster.
+                description: Name of the member cluster.
                 type: string
             required:
             - clusterDecision
@@ -162,7 +162,7 @@ spec:
             - targetCluster
             type: object
           status:
-            description: Observed state. How the placement fares on the cluster. Written by delivery alone.
+            description: Observed state. Status of the placement on the cluster. Only the delivery controller writes it.
             properties:
               conditions:
                 description: RolloutStarted, Overridden, WorkSynchronized, Applied, Available, DiffReported.
@@ -217,7 +217,7 @@ spec:
                   description: An object whose configuration differs.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -241,7 +241,7 @@ spec:
                       format: date-time
                       type: string
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -250,14 +250,14 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     observationTime:
-                      description: When the difference was last looked at.
+                      description: When the difference was last checked.
                       format: date-time
                       type: string
                     observedDiffs:
-                      description: What differs.
+                      description: Fields that differ.
                       items:
                         description: One differing field.
                         properties:
@@ -265,17 +265,17 @@ spec:
                             description: JSON pointer of the field.
                             type: string
                           valueInHub:
-                            description: The hub's value; absent when the hub has none.
+                            description: The hub's value. Unset when the hub has none.
                             type: string
                           valueInMember:
-                            description: The member's value; absent when the member has none.
+                            description: The member's value. Unset when the member has none.
                             type: string
                         required:
                         - path
                         type: object
                       type: array
                     targetClusterObservedGeneration:
-                      description: Generation of the member's object; absent when it does not exist.
+                      description: Generation of the member's object. Unset when it does not exist.
                       format: int64
                       type: integer
                     version:
@@ -296,7 +296,7 @@ spec:
                   description: An object that was changed on the member.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -320,7 +320,7 @@ spec:
                       format: date-time
                       type: string
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -329,14 +329,14 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     observationTime:
-                      description: When the drift was last looked at.
+                      description: When the drift was last checked.
                       format: date-time
                       type: string
                     observedDrifts:
-                      description: What differs.
+                      description: Fields that differ.
                       items:
                         description: One differing field.
                         properties:
@@ -344,10 +344,10 @@ spec:
                             description: JSON pointer of the field.
                             type: string
                           valueInHub:
-                            description: The hub's value; absent when the hub has none.
+                            description: The hub's value. Unset when the hub has none.
                             type: string
                           valueInMember:
-                            description: The member's value; absent when the member has none.
+                            description: The member's value. Unset when the member has none.
                             type: string
                         required:
                         - path
@@ -373,7 +373,7 @@ spec:
               failedPlacements:
                 description: Objects that failed to apply or to become available.
                 items:
-                  description: An object that failed, and how.
+                  description: An object that failed, with the reason.
                   properties:
                     condition:
                       description: The condition that is not True.
@@ -417,7 +417,7 @@ spec:
                       - type
                       type: object
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -437,7 +437,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -446,7 +446,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -459,13 +459,18 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              keptVersion:
+                description: |-
+                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
+                  VersionKept is True.
+                type: string
               leftoverPlacements:
-                description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                description: 'Extension: objects that are no longer desired but can''t be deleted.'
                 items:
-                  description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                  description: 'Extension: an object that is no longer desired but can''t be deleted.'
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -485,19 +490,19 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
                       type: string
                     message:
-                      description: What it waits for.
+                      description: Why the deletion is blocked.
                       type: string
                     name:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -511,18 +516,18 @@ spec:
                 maxItems: 100
                 type: array
               observedDigest:
-                description: 'Extension: digest of the desired state that this status is about (hex SHA-256).'
+                description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
                 type: string
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status is about.'
+                description: 'Extension: resource snapshot that this status describes.'
                 type: string
               processingDigest:
-                description: 'Extension: digest of the desired state (hex SHA-256) that processingSince is about.'
+                description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'
                 type: string
               processingSince:
                 description: |-
-                  Extension: since when the cluster has not been ready with what it was given; absent when it is, and
-                  while it is given nothing. Counts for spec.strategy.timeout of the placement.
+                  Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready
+                  or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
             type: object
@@ -550,7 +555,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: ClusterResourceBinding says which snapshot of a placement one cluster runs, and how it fares there.
+        description: ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -564,10 +569,10 @@ spec:
             description: Desired state.
             properties:
               applyStrategy:
-                description: How manifests are applied there.
+                description: How to apply manifests on the cluster.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -580,7 +585,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -593,14 +598,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -608,16 +613,16 @@ spec:
                     type: string
                 type: object
               clusterDecision:
-                description: Why the cluster was chosen.
+                description: Why the scheduler chose the cluster.
                 properties:
                   clusterName:
-                    description: The cluster.
+                    description: Name of the cluster.
                     type: string
                   clusterScore:
-                    description: Its score; absent where nothing was scored.
+                    description: Score of the cluster. Unset if the scheduler did not score it.
                     properties:
                       affinityScore:
-                        description: Sum over the preferred affinity terms.
+                        description: Total score from the preferred affinity terms.
                         format: int32
                         type: integer
                       priorityScore:
@@ -626,10 +631,10 @@ spec:
                         type: integer
                     type: object
                   reason:
-                    description: Why, in words.
+                    description: Human-readable reason for the decision.
                     type: string
                   selected:
-                    description: Chosen or not.
+                    description: Whether the scheduler chose the cluster.
                     type: boolean
                 required:
                 - clusterName
@@ -658,16 +663,16 @@ spec:
                   type: object
                 type: array
               resourceSnapshotName:
-                description: Master resource snapshot that the cluster runs; empty until first rolled out.
+                description: Master resource snapshot that the cluster runs. Empty until the first rollout.
                 type: string
               schedulingPolicySnapshotName:
                 description: Policy snapshot that chose the cluster.
                 type: string
               state:
-                description: Where the binding stands in its life.
+                description: Lifecycle state of the binding.
                 type: string
               targetCluster:
-                description: The member cluster.
+                description: Name of the member cluster.
                 type: string
             required:
             - clusterDecision
@@ -677,7 +682,7 @@ spec:
             - targetCluster
             type: object
           status:
-            description: Observed state. How the placement fares on the cluster. Written by delivery alone.
+            description: Observed state. Status of the placement on the cluster. Only the delivery controller writes it.
             properties:
               conditions:
                 description: RolloutStarted, Overridden, WorkSynchronized, Applied, Available, DiffReported.
@@ -732,7 +737,7 @@ spec:
                   description: An object whose configuration differs.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -756,7 +761,7 @@ spec:
                       format: date-time
                       type: string
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -765,14 +770,14 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     observationTime:
-                      description: When the difference was last looked at.
+                      description: When the difference was last checked.
                       format: date-time
                       type: string
                     observedDiffs:
-                      description: What differs.
+                      description: Fields that differ.
                       items:
                         description: One differing field.
                         properties:
@@ -780,17 +785,17 @@ spec:
                             description: JSON pointer of the field.
                             type: string
                           valueInHub:
-                            description: The hub's value; absent when the hub has none.
+                            description: The hub's value. Unset when the hub has none.
                             type: string
                           valueInMember:
-                            description: The member's value; absent when the member has none.
+                            description: The member's value. Unset when the member has none.
                             type: string
                         required:
                         - path
                         type: object
                       type: array
                     targetClusterObservedGeneration:
-                      description: Generation of the member's object; absent when it does not exist.
+                      description: Generation of the member's object. Unset when it does not exist.
                       format: int64
                       type: integer
                     version:
@@ -811,7 +816,7 @@ spec:
                   description: An object that was changed on the member.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -835,7 +840,7 @@ spec:
                       format: date-time
                       type: string
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -844,14 +849,14 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     observationTime:
-                      description: When the drift was last looked at.
+                      description: When the drift was last checked.
                       format: date-time
                       type: string
                     observedDrifts:
-                      description: What differs.
+                      description: Fields that differ.
                       items:
                         description: One differing field.
                         properties:
@@ -859,10 +864,10 @@ spec:
                             description: JSON pointer of the field.
                             type: string
                           valueInHub:
-                            description: The hub's value; absent when the hub has none.
+                            description: The hub's value. Unset when the hub has none.
                             type: string
                           valueInMember:
-                            description: The member's value; absent when the member has none.
+                            description: The member's value. Unset when the member has none.
                             type: string
                         required:
                         - path
@@ -888,7 +893,7 @@ spec:
               failedPlacements:
                 description: Objects that failed to apply or to become available.
                 items:
-                  description: An object that failed, and how.
+                  description: An object that failed, with the reason.
                   properties:
                     condition:
                       description: The condition that is not True.
@@ -932,7 +937,7 @@ spec:
                       - type
                       type: object
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -952,7 +957,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -961,7 +966,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -974,13 +979,18 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
+              keptVersion:
+                description: |-
+                  Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
+                  VersionKept is True.
+                type: string
               leftoverPlacements:
-                description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                description: 'Extension: objects that are no longer desired but can''t be deleted.'
                 items:
-                  description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                  description: 'Extension: an object that is no longer desired but can''t be deleted.'
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -1000,19 +1010,19 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
                       type: string
                     message:
-                      description: What it waits for.
+                      description: Why the deletion is blocked.
                       type: string
                     name:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -1026,18 +1036,18 @@ spec:
                 maxItems: 100
                 type: array
               observedDigest:
-                description: 'Extension: digest of the desired state that this status is about (hex SHA-256).'
+                description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
                 type: string
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status is about.'
+                description: 'Extension: resource snapshot that this status describes.'
                 type: string
               processingDigest:
-                description: 'Extension: digest of the desired state (hex SHA-256) that processingSince is about.'
+                description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'
                 type: string
               processingSince:
                 description: |-
-                  Extension: since when the cluster has not been ready with what it was given; absent when it is, and
-                  while it is given nothing. Counts for spec.strategy.timeout of the placement.
+                  Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready
+                  or has no desired state. The placement's spec.strategy.timeout counts from this time.
                 format: date-time
                 type: string
             type: object

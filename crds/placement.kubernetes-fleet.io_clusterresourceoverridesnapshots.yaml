@@ -37,21 +37,21 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   clusterResourceSelectors:
-                    description: The objects; a Namespace stands for everything in it, too.
+                    description: Objects to override. Selecting a Namespace also selects everything in it.
                     items:
-                      description: One way of choosing resources on the hub.
+                      description: Selects resources on the hub.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind of the object.
                           type: string
                         labelSelector:
-                          description: Labels of the objects; with neither name nor selector every object of the kind matches.
+                          description: Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -84,11 +84,11 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         name:
-                          description: Exact name; excludes `labelSelector`.
+                          description: Exact name of the object. Mutually exclusive with `labelSelector`.
                           type: string
                         selectionScope:
                           default: NamespaceWithResources
-                          description: What selecting a Namespace brings along.
+                          description: Which resources a selected Namespace includes.
                           enum:
                           - NamespaceOnly
                           - NamespaceWithResources
@@ -106,14 +106,14 @@ spec:
                     minItems: 1
                     type: array
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -122,20 +122,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -171,12 +171,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -200,7 +200,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -227,7 +227,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -237,7 +237,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -248,7 +250,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete
@@ -300,21 +302,21 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   clusterResourceSelectors:
-                    description: The objects; a Namespace stands for everything in it, too.
+                    description: Objects to override. Selecting a Namespace also selects everything in it.
                     items:
-                      description: One way of choosing resources on the hub.
+                      description: Selects resources on the hub.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind of the object.
                           type: string
                         labelSelector:
-                          description: Labels of the objects; with neither name nor selector every object of the kind matches.
+                          description: Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -347,11 +349,11 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         name:
-                          description: Exact name; excludes `labelSelector`.
+                          description: Exact name of the object. Mutually exclusive with `labelSelector`.
                           type: string
                         selectionScope:
                           default: NamespaceWithResources
-                          description: What selecting a Namespace brings along.
+                          description: Which resources a selected Namespace includes.
                           enum:
                           - NamespaceOnly
                           - NamespaceWithResources
@@ -369,14 +371,14 @@ spec:
                     minItems: 1
                     type: array
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -385,20 +387,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -434,12 +436,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -463,7 +465,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -490,7 +492,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -500,7 +502,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -511,7 +515,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete
@@ -563,21 +567,21 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   clusterResourceSelectors:
-                    description: The objects; a Namespace stands for everything in it, too.
+                    description: Objects to override. Selecting a Namespace also selects everything in it.
                     items:
-                      description: One way of choosing resources on the hub.
+                      description: Selects resources on the hub.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind of the object.
                           type: string
                         labelSelector:
-                          description: Labels of the objects; with neither name nor selector every object of the kind matches.
+                          description: Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -610,11 +614,11 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         name:
-                          description: Exact name; excludes `labelSelector`.
+                          description: Exact name of the object. Mutually exclusive with `labelSelector`.
                           type: string
                         selectionScope:
                           default: NamespaceWithResources
-                          description: What selecting a Namespace brings along.
+                          description: Which resources a selected Namespace includes.
                           enum:
                           - NamespaceOnly
                           - NamespaceWithResources
@@ -632,14 +636,14 @@ spec:
                     minItems: 1
                     type: array
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -648,20 +652,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -697,12 +701,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -726,7 +730,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -753,7 +757,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -763,7 +767,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -774,7 +780,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete

@@ -22,7 +22,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterResourcePlacementDisruptionBudget says how many clusters evictions may take from the
+          ClusterResourcePlacementDisruptionBudget limits how many clusters evictions may remove from the
           ClusterResourcePlacement of the same name.
         properties:
           apiVersion:
@@ -41,22 +41,22 @@ spec:
                 - type: integer
                 - type: string
                 description: |-
-                  Most clusters that may be unavailable: a number, or a percentage of those that the placement is meant
-                  to be on, rounded up. Not for PickAll, which has no such number.
+                  Maximum number of unavailable clusters: a number, or a percentage of the placement's target count, rounded up.
+                  Not allowed for PickAll, which has no target count.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
-                - message: maxUnavailable must be a number from 0, or a percentage from 0% to 100%
+                - message: maxUnavailable must be a non-negative number or a percentage from 0% to 100%
                   rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
               minAvailable:
                 anyOf:
                 - type: integer
                 - type: string
                 description: |-
-                  Fewest clusters that have to stay available: a number, or a percentage of those that the placement is
-                  meant to be on, rounded up. For PickAll, a number.
+                  Minimum number of clusters that must stay available: a number, or a percentage of the placement's target count,
+                  rounded up. Must be a number for PickAll.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
-                - message: minAvailable must be a number from 0, or a percentage from 0% to 100%
+                - message: minAvailable must be a non-negative number or a percentage from 0% to 100%
                   rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
             type: object
             x-kubernetes-validations:
@@ -71,7 +71,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterResourcePlacementDisruptionBudget says how many clusters evictions may take from the
+          ClusterResourcePlacementDisruptionBudget limits how many clusters evictions may remove from the
           ClusterResourcePlacement of the same name.
         properties:
           apiVersion:
@@ -90,22 +90,22 @@ spec:
                 - type: integer
                 - type: string
                 description: |-
-                  Most clusters that may be unavailable: a number, or a percentage of those that the placement is meant
-                  to be on, rounded up. Not for PickAll, which has no such number.
+                  Maximum number of unavailable clusters: a number, or a percentage of the placement's target count, rounded up.
+                  Not allowed for PickAll, which has no target count.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
-                - message: maxUnavailable must be a number from 0, or a percentage from 0% to 100%
+                - message: maxUnavailable must be a non-negative number or a percentage from 0% to 100%
                   rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
               minAvailable:
                 anyOf:
                 - type: integer
                 - type: string
                 description: |-
-                  Fewest clusters that have to stay available: a number, or a percentage of those that the placement is
-                  meant to be on, rounded up. For PickAll, a number.
+                  Minimum number of clusters that must stay available: a number, or a percentage of the placement's target count,
+                  rounded up. Must be a number for PickAll.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
-                - message: minAvailable must be a number from 0, or a percentage from 0% to 100%
+                - message: minAvailable must be a non-negative number or a percentage from 0% to 100%
                   rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
             type: object
             x-kubernetes-validations:

@@ -29,8 +29,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterResourcePlacementEviction takes what a ClusterResourcePlacement has placed off one cluster, within
-          the placement's disruption budget.
+          ClusterResourcePlacementEviction removes the resources of a ClusterResourcePlacement from one cluster, within the
+          placement's disruption budget.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -44,21 +44,21 @@ spec:
             description: Desired state.
             properties:
               clusterName:
-                description: The member cluster that its resources are taken off.
+                description: Name of the member cluster to remove the resources from.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
                 - message: clusterName is immutable; create another eviction
                   rule: self == oldSelf
               placementName:
-                description: The ClusterResourcePlacement.
+                description: Name of the ClusterResourcePlacement.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
                 - message: placementName is immutable; create another eviction
                   rule: self == oldSelf
               retry:
-                description: What becomes of an eviction that is not allowed now.
+                description: How the hub handles an eviction that is not currently allowed.
                 enum:
                 - Never
                 - WhenAllowed
@@ -68,7 +68,7 @@ spec:
             - placementName
             type: object
           status:
-            description: Observed state. What came of an eviction. Written by the hub alone.
+            description: Observed state. Result of the eviction. Only the hub writes it.
             properties:
               conditions:
                 description: Valid, Executed.
@@ -116,8 +116,8 @@ spec:
                 type: array
               evicting:
                 description: |-
-                  Extension: UID of the binding that is deleted for this eviction. Noted before that is asked for: once
-                  that binding goes, the eviction is executed, whatever has come to the cluster since.
+                  Extension: UID of the binding that this eviction deletes. The hub records it before it requests the deletion.
+                  Once that binding is deleted, the eviction counts as executed, even if the cluster has received resources since.
                 type: string
             type: object
         required:
@@ -138,8 +138,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          ClusterResourcePlacementEviction takes what a ClusterResourcePlacement has placed off one cluster, within
-          the placement's disruption budget.
+          ClusterResourcePlacementEviction removes the resources of a ClusterResourcePlacement from one cluster, within the
+          placement's disruption budget.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -153,21 +153,21 @@ spec:
             description: Desired state.
             properties:
               clusterName:
-                description: The member cluster that its resources are taken off.
+                description: Name of the member cluster to remove the resources from.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
                 - message: clusterName is immutable; create another eviction
                   rule: self == oldSelf
               placementName:
-                description: The ClusterResourcePlacement.
+                description: Name of the ClusterResourcePlacement.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
                 - message: placementName is immutable; create another eviction
                   rule: self == oldSelf
               retry:
-                description: What becomes of an eviction that is not allowed now.
+                description: How the hub handles an eviction that is not currently allowed.
                 enum:
                 - Never
                 - WhenAllowed
@@ -177,7 +177,7 @@ spec:
             - placementName
             type: object
           status:
-            description: Observed state. What came of an eviction. Written by the hub alone.
+            description: Observed state. Result of the eviction. Only the hub writes it.
             properties:
               conditions:
                 description: Valid, Executed.
@@ -225,8 +225,8 @@ spec:
                 type: array
               evicting:
                 description: |-
-                  Extension: UID of the binding that is deleted for this eviction. Noted before that is asked for: once
-                  that binding goes, the eviction is executed, whatever has come to the cluster since.
+                  Extension: UID of the binding that this eviction deletes. The hub records it before it requests the deletion.
+                  Once that binding is deleted, the eviction counts as executed, even if the cluster has received resources since.
                 type: string
             type: object
         required:

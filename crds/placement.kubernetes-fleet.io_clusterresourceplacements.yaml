@@ -68,10 +68,10 @@ spec:
             description: Desired state.
             properties:
               policy:
-                description: Where to place it; absent means every cluster.
+                description: Policy that selects the clusters. Defaults to all clusters.
                 properties:
                   affinity:
-                    description: What the clusters must or should be like.
+                    description: Requirements and preferences for clusters.
                     properties:
                       clusterAffinity:
                         description: Affinity to member clusters.
@@ -79,10 +79,10 @@ spec:
                           preferredDuringSchedulingIgnoredDuringExecution:
                             description: The weights of all matching terms add up to a cluster's score.
                             items:
-                              description: A weighted wish.
+                              description: A weighted preference.
                               properties:
                                 preference:
-                                  description: What a matching cluster is like.
+                                  description: Term that describes the preferred clusters.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -123,12 +123,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -152,7 +152,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -172,7 +172,7 @@ spec:
                                   - message: propertySelector is not allowed in a preferred affinity term; use propertySorter
                                     rule: '!has(self.propertySelector)'
                                 weight:
-                                  description: Score of a match; negative repels.
+                                  description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                   format: int32
                                   maximum: 100
                                   minimum: -100
@@ -183,12 +183,12 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: A cluster that matches none of the terms is not chosen.
+                            description: The scheduler does not choose a cluster that matches none of the terms.
                             properties:
                               clusterSelectorTerms:
-                                description: The terms; any one suffices.
+                                description: Selector terms. A cluster must match at least one.
                                 items:
-                                  description: Describes clusters by labels and properties; all parts have to hold.
+                                  description: Selects clusters by labels and properties. A cluster must match all parts.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -229,12 +229,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -267,7 +267,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -294,7 +294,7 @@ spec:
                         type: object
                     type: object
                   clusterNames:
-                    description: The clusters of PickFixed.
+                    description: Names of the clusters to select with PickFixed.
                     items:
                       maxLength: 63
                       type: string
@@ -306,22 +306,22 @@ spec:
                     - message: clusterNames must not name a cluster twice
                       rule: self.all(x, self.exists_one(y, x == y))
                   numberOfClusters:
-                    description: How many clusters PickN wants.
+                    description: Number of clusters to select with PickN.
                     format: int32
                     minimum: 0
                     type: integer
                   placementType:
                     default: PickAll
-                    description: How clusters are chosen.
+                    description: How the scheduler chooses clusters.
                     enum:
                     - PickAll
                     - PickN
                     - PickFixed
                     type: string
                   tolerations:
-                    description: Taints that do not keep the placement away.
+                    description: Taints that the placement tolerates.
                     items:
-                      description: Lets a placement onto clusters with a taint.
+                      description: Allows a placement on clusters that have a matching taint.
                       properties:
                         effect:
                           description: Effect of a taint.
@@ -329,12 +329,12 @@ spec:
                           - NoSchedule
                           type: string
                         key:
-                          description: Taint key; empty with `Exists` means every taint.
+                          description: Taint key. An empty key with `Exists` matches every taint.
                           maxLength: 317
                           type: string
                         operator:
                           default: Equal
-                          description: Comparison of a [`Toleration`].
+                          description: How a toleration matches a taint.
                           enum:
                           - Equal
                           - Exists
@@ -356,7 +356,7 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
-                    - message: tolerations must not be the same twice
+                    - message: tolerations must not contain duplicates
                       rule: self.all(x, self.exists_one(y, x == y))
                     - message: tolerations can be added, but not removed or changed
                       rule: oldSelf.all(x, self.exists(y, x == y))
@@ -376,7 +376,7 @@ spec:
                           type: string
                         whenUnsatisfiable:
                           default: DoNotSchedule
-                          description: What happens when a spread constraint can't be met.
+                          description: How the scheduler handles a spread constraint that it can't satisfy.
                           enum:
                           - DoNotSchedule
                           - ScheduleAnyway
@@ -406,18 +406,18 @@ spec:
                 - message: tolerations can be added, but not removed or changed
                   rule: '!has(oldSelf.tolerations) || size(oldSelf.tolerations) == 0 || has(self.tolerations)'
               resourceSelectors:
-                description: 'What to place: the union of all selectors.'
+                description: Resources to place. The placement includes every resource that matches any selector.
                 items:
-                  description: One way of choosing resources on the hub.
+                  description: Selects resources on the hub.
                   properties:
                     group:
-                      description: API group; empty means the core group.
+                      description: API group. Empty means the core group.
                       type: string
                     kind:
                       description: Kind of the object.
                       type: string
                     labelSelector:
-                      description: Labels of the objects; with neither name nor selector every object of the kind matches.
+                      description: Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -455,11 +455,11 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
-                      description: Exact name; excludes `labelSelector`.
+                      description: Exact name of the object. Mutually exclusive with `labelSelector`.
                       type: string
                     selectionScope:
                       default: NamespaceWithResources
-                      description: What selecting a Namespace brings along.
+                      description: Which resources a selected Namespace includes.
                       enum:
                       - NamespaceOnly
                       - NamespaceWithResources
@@ -481,7 +481,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: How many old policy and resource snapshots are kept; absent means 10.
+                description: Number of old policy and resource snapshots to keep. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -497,10 +497,10 @@ spec:
                 description: How changes reach the clusters.
                 properties:
                   applyStrategy:
-                    description: How manifests are applied on the members.
+                    description: How to apply manifests on the members.
                     properties:
                       allowCoOwnership:
-                        description: Owners other than ours are permitted on the object.
+                        description: Whether an object may have owners other than Windlass.
                         type: boolean
                       comparisonOption:
                         default: PartialComparison
@@ -513,7 +513,7 @@ spec:
                         description: Options of server-side apply.
                         properties:
                           force:
-                            description: Conflicts are resolved in our favour.
+                            description: If true, Windlass takes over conflicting fields.
                             type: boolean
                         type: object
                       type:
@@ -526,14 +526,14 @@ spec:
                         type: string
                       whenToApply:
                         default: Always
-                        description: Whether drifted objects are overwritten.
+                        description: Whether to overwrite drifted objects.
                         enum:
                         - Always
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
                         default: Always
-                        description: What happens to objects that exist already and are not ours.
+                        description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always
                         - IfNoDiff
@@ -544,11 +544,11 @@ spec:
                     - message: serverSideApplyConfig is only allowed when the type of applyStrategy is ServerSideApply
                       rule: self.type == 'ServerSideApply' || !has(self.serverSideApplyConfig)
                   deleteStrategy:
-                    description: What happens on the members when the placement is deleted.
+                    description: How to handle placed objects when the placement is deleted.
                     properties:
                       propagationPolicy:
                         default: Delete
-                        description: Whether placed objects are removed or left.
+                        description: Whether to delete or keep placed objects.
                         enum:
                         - Abandon
                         - Delete
@@ -556,16 +556,16 @@ spec:
                     type: object
                   ignoreDifferences:
                     description: |-
-                      Extension: fields that are left to the clusters. They are set when an object is created; later differences are
-                      ignored.
+                      Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
+                      differences.
                     items:
-                      description: 'Extension: fields of some objects that are left to the clusters.'
+                      description: 'Extension: fields of the matching objects that the clusters control.'
                       properties:
                         group:
-                          description: API group; absent means the core group.
+                          description: API group. Defaults to the core group.
                           type: string
                         jsonPointers:
-                          description: 'The fields, as JSON pointers: /spec/replicas.'
+                          description: Fields to ignore, as JSON pointers such as /spec/replicas.
                           items:
                             pattern: ^/
                             type: string
@@ -575,10 +575,10 @@ spec:
                           description: Kind.
                           type: string
                         name:
-                          description: Name; absent means every object of the kind.
+                          description: Name of the object. If unset, every object of the kind matches.
                           type: string
                         namespace:
-                          description: Namespace; absent means every one.
+                          description: Namespace of the objects. If unset, all namespaces match.
                           type: string
                       required:
                       - jsonPointers
@@ -586,7 +586,7 @@ spec:
                       type: object
                     type: array
                   reportBackStrategy:
-                    description: Whether member status is mirrored to the hub.
+                    description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
                         description: Where the mirrored status goes.
@@ -596,7 +596,7 @@ spec:
                         type: string
                       type:
                         default: Disabled
-                        description: Mirror, or not.
+                        description: Whether to mirror the status of placed objects to the hub.
                         enum:
                         - Disabled
                         - Mirror
@@ -608,7 +608,7 @@ spec:
                     - message: when reportBackStrategy.type is Mirror, a destination must be specified
                       rule: '!(self.type == ''Mirror'' && !has(self.destination))'
                   rollingUpdate:
-                    description: Bounds of a rolling update; only with type RollingUpdate.
+                    description: Limits of a rolling update. Allowed only with type RollingUpdate.
                     properties:
                       maxSurge:
                         anyOf:
@@ -623,7 +623,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Clusters that may be not ready: a number, or a percentage of the target, rounded up.'
+                        description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
@@ -639,14 +639,13 @@ spec:
                       rule: '!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0'
                   timeout:
                     description: |-
-                      Extension: how long a cluster that answers may take to be ready with what it was given, as 10m or
-                      1h30m. Then its first condition that is not True gets the reason Timeout. Absent means 10m; 0s: there
-                      is no limit.
+                      Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
+                      that, its first condition that is not True gets the reason Timeout. Defaults to 10m. Use 0s for no limit.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                   type:
                     default: RollingUpdate
-                    description: Who rolls out.
+                    description: Type of the rollout, which determines who drives it.
                     enum:
                     - RollingUpdate
                     - External
@@ -679,10 +678,10 @@ spec:
             - message: strategy cannot be removed once its type is External
               rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
           status:
-            description: Observed state. What is selected, and its state in total and per cluster.
+            description: Observed state. The selected resources and their state, overall and per cluster.
             properties:
               conditions:
-                description: The placement as a whole.
+                description: Conditions of the placement as a whole.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -729,10 +728,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedResourceIndex:
-                description: Index of the snapshot that this status describes; empty when clusters disagree (External).
+                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
               placementStatuses:
-                description: One entry per selected cluster, and one without a name per slot that found no cluster.
+                description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:
                   description: The state of the placement on one cluster.
                   properties:
@@ -758,7 +757,7 @@ spec:
                         type: object
                       type: array
                     clusterName:
-                      description: The cluster; absent for a slot that found none.
+                      description: Name of the cluster. Unset if the scheduler found no cluster for this entry.
                       type: string
                     conditions:
                       description: The cluster's conditions.
@@ -810,7 +809,7 @@ spec:
                         description: An object whose configuration differs.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -834,7 +833,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -843,14 +842,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the difference was last looked at.
+                            description: When the difference was last checked.
                             format: date-time
                             type: string
                           observedDiffs:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -858,17 +857,17 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
                               type: object
                             type: array
                           targetClusterObservedGeneration:
-                            description: Generation of the member's object; absent when it does not exist.
+                            description: Generation of the member's object. Unset when it does not exist.
                             format: int64
                             type: integer
                           version:
@@ -889,7 +888,7 @@ spec:
                         description: An object that was changed on the member.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -913,7 +912,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -922,14 +921,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the drift was last looked at.
+                            description: When the drift was last checked.
                             format: date-time
                             type: string
                           observedDrifts:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -937,10 +936,10 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
@@ -966,7 +965,7 @@ spec:
                     failedPlacements:
                       description: Objects that failed to apply or to become available.
                       items:
-                        description: An object that failed, and how.
+                        description: An object that failed, with the reason.
                         properties:
                           condition:
                             description: The condition that is not True.
@@ -1010,7 +1009,7 @@ spec:
                             - type
                             type: object
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -1030,7 +1029,7 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -1039,7 +1038,7 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -1053,12 +1052,12 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
                       items:
-                        description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -1078,19 +1077,19 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
                             type: string
                           message:
-                            description: What it waits for.
+                            description: Why the deletion is blocked.
                             type: string
                           name:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -1104,7 +1103,7 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions are about.
+                      description: Index of the snapshot that this cluster's conditions describe.
                       type: string
                   type: object
                 type: array
@@ -1114,7 +1113,7 @@ spec:
                   description: Names one object.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -1134,7 +1133,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -1143,7 +1142,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -1215,10 +1214,10 @@ spec:
             description: Desired state.
             properties:
               policy:
-                description: Where to place it; absent means every cluster.
+                description: Policy that selects the clusters. Defaults to all clusters.
                 properties:
                   affinity:
-                    description: What the clusters must or should be like.
+                    description: Requirements and preferences for clusters.
                     properties:
                       clusterAffinity:
                         description: Affinity to member clusters.
@@ -1226,10 +1225,10 @@ spec:
                           preferredDuringSchedulingIgnoredDuringExecution:
                             description: The weights of all matching terms add up to a cluster's score.
                             items:
-                              description: A weighted wish.
+                              description: A weighted preference.
                               properties:
                                 preference:
-                                  description: What a matching cluster is like.
+                                  description: Term that describes the preferred clusters.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -1270,12 +1269,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -1299,7 +1298,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -1319,7 +1318,7 @@ spec:
                                   - message: propertySelector is not allowed in a preferred affinity term; use propertySorter
                                     rule: '!has(self.propertySelector)'
                                 weight:
-                                  description: Score of a match; negative repels.
+                                  description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                   format: int32
                                   maximum: 100
                                   minimum: -100
@@ -1330,12 +1329,12 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: A cluster that matches none of the terms is not chosen.
+                            description: The scheduler does not choose a cluster that matches none of the terms.
                             properties:
                               clusterSelectorTerms:
-                                description: The terms; any one suffices.
+                                description: Selector terms. A cluster must match at least one.
                                 items:
-                                  description: Describes clusters by labels and properties; all parts have to hold.
+                                  description: Selects clusters by labels and properties. A cluster must match all parts.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -1376,12 +1375,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -1414,7 +1413,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -1441,7 +1440,7 @@ spec:
                         type: object
                     type: object
                   clusterNames:
-                    description: The clusters of PickFixed.
+                    description: Names of the clusters to select with PickFixed.
                     items:
                       maxLength: 63
                       type: string
@@ -1453,22 +1452,22 @@ spec:
                     - message: clusterNames must not name a cluster twice
                       rule: self.all(x, self.exists_one(y, x == y))
                   numberOfClusters:
-                    description: How many clusters PickN wants.
+                    description: Number of clusters to select with PickN.
                     format: int32
                     minimum: 0
                     type: integer
                   placementType:
                     default: PickAll
-                    description: How clusters are chosen.
+                    description: How the scheduler chooses clusters.
                     enum:
                     - PickAll
                     - PickN
                     - PickFixed
                     type: string
                   tolerations:
-                    description: Taints that do not keep the placement away.
+                    description: Taints that the placement tolerates.
                     items:
-                      description: Lets a placement onto clusters with a taint.
+                      description: Allows a placement on clusters that have a matching taint.
                       properties:
                         effect:
                           description: Effect of a taint.
@@ -1476,12 +1475,12 @@ spec:
                           - NoSchedule
                           type: string
                         key:
-                          description: Taint key; empty with `Exists` means every taint.
+                          description: Taint key. An empty key with `Exists` matches every taint.
                           maxLength: 317
                           type: string
                         operator:
                           default: Equal
-                          description: Comparison of a [`Toleration`].
+                          description: How a toleration matches a taint.
                           enum:
                           - Equal
                           - Exists
@@ -1503,7 +1502,7 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
-                    - message: tolerations must not be the same twice
+                    - message: tolerations must not contain duplicates
                       rule: self.all(x, self.exists_one(y, x == y))
                     - message: tolerations can be added, but not removed or changed
                       rule: oldSelf.all(x, self.exists(y, x == y))
@@ -1523,7 +1522,7 @@ spec:
                           type: string
                         whenUnsatisfiable:
                           default: DoNotSchedule
-                          description: What happens when a spread constraint can't be met.
+                          description: How the scheduler handles a spread constraint that it can't satisfy.
                           enum:
                           - DoNotSchedule
                           - ScheduleAnyway
@@ -1553,18 +1552,18 @@ spec:
                 - message: tolerations can be added, but not removed or changed
                   rule: '!has(oldSelf.tolerations) || size(oldSelf.tolerations) == 0 || has(self.tolerations)'
               resourceSelectors:
-                description: 'What to place: the union of all selectors.'
+                description: Resources to place. The placement includes every resource that matches any selector.
                 items:
-                  description: One way of choosing resources on the hub.
+                  description: Selects resources on the hub.
                   properties:
                     group:
-                      description: API group; empty means the core group.
+                      description: API group. Empty means the core group.
                       type: string
                     kind:
                       description: Kind of the object.
                       type: string
                     labelSelector:
-                      description: Labels of the objects; with neither name nor selector every object of the kind matches.
+                      description: Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -1602,11 +1601,11 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
-                      description: Exact name; excludes `labelSelector`.
+                      description: Exact name of the object. Mutually exclusive with `labelSelector`.
                       type: string
                     selectionScope:
                       default: NamespaceWithResources
-                      description: What selecting a Namespace brings along.
+                      description: Which resources a selected Namespace includes.
                       enum:
                       - NamespaceOnly
                       - NamespaceWithResources
@@ -1628,7 +1627,7 @@ spec:
                   rule: self.all(x, !(has(x.name) && x.name != '' && has(x.labelSelector)))
               revisionHistoryLimit:
                 default: 10
-                description: How many old policy and resource snapshots are kept; absent means 10.
+                description: Number of old policy and resource snapshots to keep. Defaults to 10.
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -1644,10 +1643,10 @@ spec:
                 description: How changes reach the clusters.
                 properties:
                   applyStrategy:
-                    description: How manifests are applied on the members.
+                    description: How to apply manifests on the members.
                     properties:
                       allowCoOwnership:
-                        description: Owners other than ours are permitted on the object.
+                        description: Whether an object may have owners other than Windlass.
                         type: boolean
                       comparisonOption:
                         default: PartialComparison
@@ -1660,7 +1659,7 @@ spec:
                         description: Options of server-side apply.
                         properties:
                           force:
-                            description: Conflicts are resolved in our favour.
+                            description: If true, Windlass takes over conflicting fields.
                             type: boolean
                         type: object
                       type:
@@ -1673,14 +1672,14 @@ spec:
                         type: string
                       whenToApply:
                         default: Always
-                        description: Whether drifted objects are overwritten.
+                        description: Whether to overwrite drifted objects.
                         enum:
                         - Always
                         - IfNotDrifted
                         type: string
                       whenToTakeOver:
                         default: Always
-                        description: What happens to objects that exist already and are not ours.
+                        description: How to handle existing objects that Windlass does not own.
                         enum:
                         - Always
                         - IfNoDiff
@@ -1691,11 +1690,11 @@ spec:
                     - message: serverSideApplyConfig is only allowed when the type of applyStrategy is ServerSideApply
                       rule: self.type == 'ServerSideApply' || !has(self.serverSideApplyConfig)
                   deleteStrategy:
-                    description: What happens on the members when the placement is deleted.
+                    description: How to handle placed objects when the placement is deleted.
                     properties:
                       propagationPolicy:
                         default: Delete
-                        description: Whether placed objects are removed or left.
+                        description: Whether to delete or keep placed objects.
                         enum:
                         - Abandon
                         - Delete
@@ -1703,16 +1702,16 @@ spec:
                     type: object
                   ignoreDifferences:
                     description: |-
-                      Extension: fields that are left to the clusters. They are set when an object is created; later differences are
-                      ignored.
+                      Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
+                      differences.
                     items:
-                      description: 'Extension: fields of some objects that are left to the clusters.'
+                      description: 'Extension: fields of the matching objects that the clusters control.'
                       properties:
                         group:
-                          description: API group; absent means the core group.
+                          description: API group. Defaults to the core group.
                           type: string
                         jsonPointers:
-                          description: 'The fields, as JSON pointers: /spec/replicas.'
+                          description: Fields to ignore, as JSON pointers such as /spec/replicas.
                           items:
                             pattern: ^/
                             type: string
@@ -1722,10 +1721,10 @@ spec:
                           description: Kind.
                           type: string
                         name:
-                          description: Name; absent means every object of the kind.
+                          description: Name of the object. If unset, every object of the kind matches.
                           type: string
                         namespace:
-                          description: Namespace; absent means every one.
+                          description: Namespace of the objects. If unset, all namespaces match.
                           type: string
                       required:
                       - jsonPointers
@@ -1733,7 +1732,7 @@ spec:
                       type: object
                     type: array
                   reportBackStrategy:
-                    description: Whether member status is mirrored to the hub.
+                    description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
                         description: Where the mirrored status goes.
@@ -1743,7 +1742,7 @@ spec:
                         type: string
                       type:
                         default: Disabled
-                        description: Mirror, or not.
+                        description: Whether to mirror the status of placed objects to the hub.
                         enum:
                         - Disabled
                         - Mirror
@@ -1755,7 +1754,7 @@ spec:
                     - message: when reportBackStrategy.type is Mirror, a destination must be specified
                       rule: '!(self.type == ''Mirror'' && !has(self.destination))'
                   rollingUpdate:
-                    description: Bounds of a rolling update; only with type RollingUpdate.
+                    description: Limits of a rolling update. Allowed only with type RollingUpdate.
                     properties:
                       maxSurge:
                         anyOf:
@@ -1770,7 +1769,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Clusters that may be not ready: a number, or a percentage of the target, rounded up.'
+                        description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
@@ -1786,14 +1785,13 @@ spec:
                       rule: '!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0'
                   timeout:
                     description: |-
-                      Extension: how long a cluster that answers may take to be ready with what it was given, as 10m or
-                      1h30m. Then its first condition that is not True gets the reason Timeout. Absent means 10m; 0s: there
-                      is no limit.
+                      Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
+                      that, its first condition that is not True gets the reason Timeout. Defaults to 10m. Use 0s for no limit.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                   type:
                     default: RollingUpdate
-                    description: Who rolls out.
+                    description: Type of the rollout, which determines who drives it.
                     enum:
                     - RollingUpdate
                     - External
@@ -1826,10 +1824,10 @@ spec:
             - message: strategy cannot be removed once its type is External
               rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
           status:
-            description: Observed state. What is selected, and its state in total and per cluster.
+            description: Observed state. The selected resources and their state, overall and per cluster.
             properties:
               conditions:
-                description: The placement as a whole.
+                description: Conditions of the placement as a whole.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1876,10 +1874,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedResourceIndex:
-                description: Index of the snapshot that this status describes; empty when clusters disagree (External).
+                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
               placementStatuses:
-                description: One entry per selected cluster, and one without a name per slot that found no cluster.
+                description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:
                   description: The state of the placement on one cluster.
                   properties:
@@ -1905,7 +1903,7 @@ spec:
                         type: object
                       type: array
                     clusterName:
-                      description: The cluster; absent for a slot that found none.
+                      description: Name of the cluster. Unset if the scheduler found no cluster for this entry.
                       type: string
                     conditions:
                       description: The cluster's conditions.
@@ -1957,7 +1955,7 @@ spec:
                         description: An object whose configuration differs.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -1981,7 +1979,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -1990,14 +1988,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the difference was last looked at.
+                            description: When the difference was last checked.
                             format: date-time
                             type: string
                           observedDiffs:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -2005,17 +2003,17 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
                               type: object
                             type: array
                           targetClusterObservedGeneration:
-                            description: Generation of the member's object; absent when it does not exist.
+                            description: Generation of the member's object. Unset when it does not exist.
                             format: int64
                             type: integer
                           version:
@@ -2036,7 +2034,7 @@ spec:
                         description: An object that was changed on the member.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -2060,7 +2058,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -2069,14 +2067,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the drift was last looked at.
+                            description: When the drift was last checked.
                             format: date-time
                             type: string
                           observedDrifts:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -2084,10 +2082,10 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
@@ -2113,7 +2111,7 @@ spec:
                     failedPlacements:
                       description: Objects that failed to apply or to become available.
                       items:
-                        description: An object that failed, and how.
+                        description: An object that failed, with the reason.
                         properties:
                           condition:
                             description: The condition that is not True.
@@ -2157,7 +2155,7 @@ spec:
                             - type
                             type: object
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -2177,7 +2175,7 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -2186,7 +2184,7 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -2200,12 +2198,12 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
                       items:
-                        description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -2225,19 +2223,19 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
                             type: string
                           message:
-                            description: What it waits for.
+                            description: Why the deletion is blocked.
                             type: string
                           name:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -2251,7 +2249,7 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions are about.
+                      description: Index of the snapshot that this cluster's conditions describe.
                       type: string
                   type: object
                 type: array
@@ -2261,7 +2259,7 @@ spec:
                   description: Names one object.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -2281,7 +2279,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -2290,7 +2288,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.

@@ -46,10 +46,10 @@ spec:
           metadata:
             type: object
           sourceStatus:
-            description: The placement's status when it was copied, but for its StatusSynced condition.
+            description: The placement's status when it was copied, without its StatusSynced condition.
             properties:
               conditions:
-                description: The placement as a whole.
+                description: Conditions of the placement as a whole.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -96,10 +96,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedResourceIndex:
-                description: Index of the snapshot that this status describes; empty when clusters disagree (External).
+                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
               placementStatuses:
-                description: One entry per selected cluster, and one without a name per slot that found no cluster.
+                description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:
                   description: The state of the placement on one cluster.
                   properties:
@@ -125,7 +125,7 @@ spec:
                         type: object
                       type: array
                     clusterName:
-                      description: The cluster; absent for a slot that found none.
+                      description: Name of the cluster. Unset if the scheduler found no cluster for this entry.
                       type: string
                     conditions:
                       description: The cluster's conditions.
@@ -177,7 +177,7 @@ spec:
                         description: An object whose configuration differs.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -201,7 +201,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -210,14 +210,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the difference was last looked at.
+                            description: When the difference was last checked.
                             format: date-time
                             type: string
                           observedDiffs:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -225,17 +225,17 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
                               type: object
                             type: array
                           targetClusterObservedGeneration:
-                            description: Generation of the member's object; absent when it does not exist.
+                            description: Generation of the member's object. Unset when it does not exist.
                             format: int64
                             type: integer
                           version:
@@ -256,7 +256,7 @@ spec:
                         description: An object that was changed on the member.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -280,7 +280,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -289,14 +289,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the drift was last looked at.
+                            description: When the drift was last checked.
                             format: date-time
                             type: string
                           observedDrifts:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -304,10 +304,10 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
@@ -333,7 +333,7 @@ spec:
                     failedPlacements:
                       description: Objects that failed to apply or to become available.
                       items:
-                        description: An object that failed, and how.
+                        description: An object that failed, with the reason.
                         properties:
                           condition:
                             description: The condition that is not True.
@@ -377,7 +377,7 @@ spec:
                             - type
                             type: object
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -397,7 +397,7 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -406,7 +406,7 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -420,12 +420,12 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
                       items:
-                        description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -445,19 +445,19 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
                             type: string
                           message:
-                            description: What it waits for.
+                            description: Why the deletion is blocked.
                             type: string
                           name:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -471,7 +471,7 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions are about.
+                      description: Index of the snapshot that this cluster's conditions describe.
                       type: string
                   type: object
                 type: array
@@ -481,7 +481,7 @@ spec:
                   description: Names one object.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -501,7 +501,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -510,7 +510,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.
@@ -556,10 +556,10 @@ spec:
           metadata:
             type: object
           sourceStatus:
-            description: The placement's status when it was copied, but for its StatusSynced condition.
+            description: The placement's status when it was copied, without its StatusSynced condition.
             properties:
               conditions:
-                description: The placement as a whole.
+                description: Conditions of the placement as a whole.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -606,10 +606,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedResourceIndex:
-                description: Index of the snapshot that this status describes; empty when clusters disagree (External).
+                description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
               placementStatuses:
-                description: One entry per selected cluster, and one without a name per slot that found no cluster.
+                description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:
                   description: The state of the placement on one cluster.
                   properties:
@@ -635,7 +635,7 @@ spec:
                         type: object
                       type: array
                     clusterName:
-                      description: The cluster; absent for a slot that found none.
+                      description: Name of the cluster. Unset if the scheduler found no cluster for this entry.
                       type: string
                     conditions:
                       description: The cluster's conditions.
@@ -687,7 +687,7 @@ spec:
                         description: An object whose configuration differs.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -711,7 +711,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -720,14 +720,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the difference was last looked at.
+                            description: When the difference was last checked.
                             format: date-time
                             type: string
                           observedDiffs:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -735,17 +735,17 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
                               type: object
                             type: array
                           targetClusterObservedGeneration:
-                            description: Generation of the member's object; absent when it does not exist.
+                            description: Generation of the member's object. Unset when it does not exist.
                             format: int64
                             type: integer
                           version:
@@ -766,7 +766,7 @@ spec:
                         description: An object that was changed on the member.
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -790,7 +790,7 @@ spec:
                             format: date-time
                             type: string
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -799,14 +799,14 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           observationTime:
-                            description: When the drift was last looked at.
+                            description: When the drift was last checked.
                             format: date-time
                             type: string
                           observedDrifts:
-                            description: What differs.
+                            description: Fields that differ.
                             items:
                               description: One differing field.
                               properties:
@@ -814,10 +814,10 @@ spec:
                                   description: JSON pointer of the field.
                                   type: string
                                 valueInHub:
-                                  description: The hub's value; absent when the hub has none.
+                                  description: The hub's value. Unset when the hub has none.
                                   type: string
                                 valueInMember:
-                                  description: The member's value; absent when the member has none.
+                                  description: The member's value. Unset when the member has none.
                                   type: string
                               required:
                               - path
@@ -843,7 +843,7 @@ spec:
                     failedPlacements:
                       description: Objects that failed to apply or to become available.
                       items:
-                        description: An object that failed, and how.
+                        description: An object that failed, with the reason.
                         properties:
                           condition:
                             description: The condition that is not True.
@@ -887,7 +887,7 @@ spec:
                             - type
                             type: object
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -907,7 +907,7 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
@@ -916,7 +916,7 @@ spec:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -930,12 +930,12 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer wanted, and that can''t be deleted.'
+                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
                       items:
-                        description: 'Extension: an object that is no longer wanted, and that can''t be deleted.'
+                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
                         properties:
                           envelope:
-                            description: The envelope that the object came in.
+                            description: The envelope that contains the object.
                             properties:
                               name:
                                 description: Name of the envelope.
@@ -955,19 +955,19 @@ spec:
                             - name
                             type: object
                           group:
-                            description: API group; absent means the core group.
+                            description: API group. Defaults to the core group.
                             type: string
                           kind:
                             description: Kind.
                             type: string
                           message:
-                            description: What it waits for.
+                            description: Why the deletion is blocked.
                             type: string
                           name:
                             description: Name.
                             type: string
                           namespace:
-                            description: Namespace; absent for cluster-scoped objects.
+                            description: Namespace. Unset for cluster-scoped objects.
                             type: string
                           version:
                             description: API version.
@@ -981,7 +981,7 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions are about.
+                      description: Index of the snapshot that this cluster's conditions describe.
                       type: string
                   type: object
                 type: array
@@ -991,7 +991,7 @@ spec:
                   description: Names one object.
                   properties:
                     envelope:
-                      description: The envelope that the object came in.
+                      description: The envelope that contains the object.
                       properties:
                         name:
                           description: Name of the envelope.
@@ -1011,7 +1011,7 @@ spec:
                       - name
                       type: object
                     group:
-                      description: API group; absent means the core group.
+                      description: API group. Defaults to the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -1020,7 +1020,7 @@ spec:
                       description: Name.
                       type: string
                     namespace:
-                      description: Namespace; absent for cluster-scoped objects.
+                      description: Namespace. Unset for cluster-scoped objects.
                       type: string
                     version:
                       description: API version.

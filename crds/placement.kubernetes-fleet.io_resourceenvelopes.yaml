@@ -28,7 +28,7 @@ spec:
             additionalProperties:
               type: object
               x-kubernetes-preserve-unknown-fields: true
-            description: The manifests. The keys are for people only.
+            description: The manifests. The keys are informational only.
             maxProperties: 50
             minProperties: 1
             type: object

@@ -33,14 +33,14 @@ spec:
             description: Desired state.
             properties:
               placement:
-                description: The one placement that the override is for; absent means all.
+                description: The placement that the override applies to. If unset, it applies to all placements.
                 properties:
                   name:
                     description: Name of the placement.
                     type: string
                   scope:
                     default: Cluster
-                    description: Which kind of placement is meant.
+                    description: Scope of the placement, which determines its kind.
                     enum:
                     - Cluster
                     - Namespaced
@@ -49,20 +49,20 @@ spec:
                 - name
                 type: object
               policy:
-                description: What changes where.
+                description: The changes to make, and the clusters to make them on.
                 properties:
                   overrideRules:
-                    description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                    description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                     items:
-                      description: What changes on the clusters that a selector matches.
+                      description: Changes for the clusters that a selector matches.
                       properties:
                         clusterSelector:
-                          description: 'The clusters, by label: absent means none, a list without terms means all.'
+                          description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                           properties:
                             clusterSelectorTerms:
-                              description: The terms; any one suffices.
+                              description: Selector terms. A cluster must match at least one.
                               items:
-                                description: Describes clusters by labels and properties; all parts have to hold.
+                                description: Selects clusters by labels and properties. A cluster must match all parts.
                                 properties:
                                   labelSelector:
                                     description: Labels of the MemberCluster.
@@ -98,12 +98,12 @@ spec:
                                     type: object
                                     x-kubernetes-map-type: atomic
                                   propertySelector:
-                                    description: Numeric tests of cluster properties; only in required terms.
+                                    description: Numeric requirements on cluster properties. Allowed only in required terms.
                                     properties:
                                       matchExpressions:
-                                        description: The tests; all have to hold.
+                                        description: The requirements. A cluster must meet all of them.
                                         items:
-                                          description: One numeric test.
+                                          description: A numeric requirement on one property.
                                           properties:
                                             name:
                                               description: Name of the property.
@@ -127,7 +127,7 @@ spec:
                                     - matchExpressions
                                     type: object
                                   propertySorter:
-                                    description: Ranks clusters by a property; only in preferred terms.
+                                    description: Ranks clusters by a property. Allowed only in preferred terms.
                                     properties:
                                       name:
                                         description: Name of the property.
@@ -157,7 +157,7 @@ spec:
                             description: One operation of a JSON patch (RFC 6902).
                             properties:
                               op:
-                                description: What is done.
+                                description: The operation to perform.
                                 enum:
                                 - add
                                 - remove
@@ -167,7 +167,9 @@ spec:
                                 description: JSON pointer of the field (RFC 6901).
                                 type: string
                               value:
-                                description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                description: |-
+                                  Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                  strings.
                                 x-kubernetes-preserve-unknown-fields: true
                             required:
                             - op
@@ -185,14 +187,14 @@ spec:
                           type: array
                         overrideType:
                           default: JSONPatch
-                          description: What a rule does to an object.
+                          description: How a rule changes an object.
                           enum:
                           - JSONPatch
                           - Delete
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides, one of type Delete has none'
+                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
                         rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
                     maxItems: 20
                     minItems: 1
@@ -201,12 +203,12 @@ spec:
                 - overrideRules
                 type: object
               resourceSelectors:
-                description: The objects, in the override's own namespace.
+                description: Objects to override, in the override's own namespace.
                 items:
                   description: Names an object in the override's namespace.
                   properties:
                     group:
-                      description: API group; empty means the core group.
+                      description: API group. Empty means the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -261,14 +263,14 @@ spec:
             description: Desired state.
             properties:
               placement:
-                description: The one placement that the override is for; absent means all.
+                description: The placement that the override applies to. If unset, it applies to all placements.
                 properties:
                   name:
                     description: Name of the placement.
                     type: string
                   scope:
                     default: Cluster
-                    description: Which kind of placement is meant.
+                    description: Scope of the placement, which determines its kind.
                     enum:
                     - Cluster
                     - Namespaced
@@ -277,20 +279,20 @@ spec:
                 - name
                 type: object
               policy:
-                description: What changes where.
+                description: The changes to make, and the clusters to make them on.
                 properties:
                   overrideRules:
-                    description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                    description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                     items:
-                      description: What changes on the clusters that a selector matches.
+                      description: Changes for the clusters that a selector matches.
                       properties:
                         clusterSelector:
-                          description: 'The clusters, by label: absent means none, a list without terms means all.'
+                          description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                           properties:
                             clusterSelectorTerms:
-                              description: The terms; any one suffices.
+                              description: Selector terms. A cluster must match at least one.
                               items:
-                                description: Describes clusters by labels and properties; all parts have to hold.
+                                description: Selects clusters by labels and properties. A cluster must match all parts.
                                 properties:
                                   labelSelector:
                                     description: Labels of the MemberCluster.
@@ -326,12 +328,12 @@ spec:
                                     type: object
                                     x-kubernetes-map-type: atomic
                                   propertySelector:
-                                    description: Numeric tests of cluster properties; only in required terms.
+                                    description: Numeric requirements on cluster properties. Allowed only in required terms.
                                     properties:
                                       matchExpressions:
-                                        description: The tests; all have to hold.
+                                        description: The requirements. A cluster must meet all of them.
                                         items:
-                                          description: One numeric test.
+                                          description: A numeric requirement on one property.
                                           properties:
                                             name:
                                               description: Name of the property.
@@ -355,7 +357,7 @@ spec:
                                     - matchExpressions
                                     type: object
                                   propertySorter:
-                                    description: Ranks clusters by a property; only in preferred terms.
+                                    description: Ranks clusters by a property. Allowed only in preferred terms.
                                     properties:
                                       name:
                                         description: Name of the property.
@@ -385,7 +387,7 @@ spec:
                             description: One operation of a JSON patch (RFC 6902).
                             properties:
                               op:
-                                description: What is done.
+                                description: The operation to perform.
                                 enum:
                                 - add
                                 - remove
@@ -395,7 +397,9 @@ spec:
                                 description: JSON pointer of the field (RFC 6901).
                                 type: string
                               value:
-                                description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                description: |-
+                                  Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                  strings.
                                 x-kubernetes-preserve-unknown-fields: true
                             required:
                             - op
@@ -413,14 +417,14 @@ spec:
                           type: array
                         overrideType:
                           default: JSONPatch
-                          description: What a rule does to an object.
+                          description: How a rule changes an object.
                           enum:
                           - JSONPatch
                           - Delete
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides, one of type Delete has none'
+                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
                         rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
                     maxItems: 20
                     minItems: 1
@@ -429,12 +433,12 @@ spec:
                 - overrideRules
                 type: object
               resourceSelectors:
-                description: The objects, in the override's own namespace.
+                description: Objects to override, in the override's own namespace.
                 items:
                   description: Names an object in the override's namespace.
                   properties:
                     group:
-                      description: API group; empty means the core group.
+                      description: API group. Empty means the core group.
                       type: string
                     kind:
                       description: Kind.
@@ -489,14 +493,14 @@ spec:
             description: Desired state.
             properties:
               placement:
-                description: The one placement that the override is for; absent means all.
+                description: The placement that the override applies to. If unset, it applies to all placements.
                 properties:
                   name:
                     description: Name of the placement.
                     type: string
                   scope:
                     default: Cluster
-                    description: Which kind of placement is meant.
+                    description: Scope of the placement, which determines its kind.
                     enum:
                     - Cluster
                     - Namespaced
@@ -505,20 +509,20 @@ spec:
                 - name
                 type: object
               policy:
-                description: What changes where.
+                description: The changes to make, and the clusters to make them on.
                 properties:
                   overrideRules:
-                    description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                    description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                     items:
-                      description: What changes on the clusters that a selector matches.
+                      description: Changes for the clusters that a selector matches.
                       properties:
                         clusterSelector:
-                          description: 'The clusters, by label: absent means none, a list without terms means all.'
+                          description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                           properties:
                             clusterSelectorTerms:
-                              description: The terms; any one suffices.
+                              description: Selector terms. A cluster must match at least one.
                               items:
-                                description: Describes clusters by labels and properties; all parts have to hold.
+                                description: Selects clusters by labels and properties. A cluster must match all parts.
                                 properties:
                                   labelSelector:
                                     description: Labels of the MemberCluster.
@@ -554,12 +558,12 @@ spec:
                                     type: object
                                     x-kubernetes-map-type: atomic
                                   propertySelector:
-                                    description: Numeric tests of cluster properties; only in required terms.
+                                    description: Numeric requirements on cluster properties. Allowed only in required terms.
                                     properties:
                                       matchExpressions:
-                                        description: The tests; all have to hold.
+                                        description: The requirements. A cluster must meet all of them.
                                         items:
-                                          description: One numeric test.
+                                          description: A numeric requirement on one property.
                                           properties:
                                             name:
                                               description: Name of the property.
@@ -583,7 +587,7 @@ spec:
                                     - matchExpressions
                                     type: object
                                   propertySorter:
-                                    description: Ranks clusters by a property; only in preferred terms.
+                                    description: Ranks clusters by a property. Allowed only in preferred terms.
                                     properties:
                                       name:
                                         description: Name of the property.
@@ -613,7 +617,7 @@ spec:
                             description: One operation of a JSON patch (RFC 6902).
                             properties:
                               op:
-                                description: What is done.
+                                description: The operation to perform.
                                 enum:
                                 - add
                                 - remove
@@ -623,7 +627,9 @@ spec:
                                 description: JSON pointer of the field (RFC 6901).
                                 type: string
                               value:
-                                description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                description: |-
+                                  Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                  strings.
                                 x-kubernetes-preserve-unknown-fields: true
                             required:
                             - op
@@ -641,14 +647,14 @@ spec:
                           type: array
                         overrideType:
                           default: JSONPatch
-                          description: What a rule does to an object.
+                          description: How a rule changes an object.
                           enum:
                           - JSONPatch
                           - Delete
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides, one of type Delete has none'
+                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
                         rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
                     maxItems: 20
                     minItems: 1
@@ -657,12 +663,12 @@ spec:
                 - overrideRules
                 type: object
               resourceSelectors:
-                description: The objects, in the override's own namespace.
+                description: Objects to override, in the override's own namespace.
                 items:
                   description: Names an object in the override's namespace.
                   properties:
                     group:
-                      description: API group; empty means the core group.
+                      description: API group. Empty means the core group.
                       type: string
                     kind:
                       description: Kind.

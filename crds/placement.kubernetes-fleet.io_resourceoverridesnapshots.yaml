@@ -37,17 +37,17 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -56,20 +56,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -105,12 +105,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -134,7 +134,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -161,7 +161,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -171,7 +171,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -182,7 +184,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete
@@ -195,12 +197,12 @@ spec:
                     - overrideRules
                     type: object
                   resourceSelectors:
-                    description: The objects, in the override's own namespace.
+                    description: Objects to override, in the override's own namespace.
                     items:
                       description: Names an object in the override's namespace.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind.
@@ -260,17 +262,17 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -279,20 +281,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -328,12 +330,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -357,7 +359,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -384,7 +386,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -394,7 +396,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -405,7 +409,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete
@@ -418,12 +422,12 @@ spec:
                     - overrideRules
                     type: object
                   resourceSelectors:
-                    description: The objects, in the override's own namespace.
+                    description: Objects to override, in the override's own namespace.
                     items:
                       description: Names an object in the override's namespace.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind.
@@ -483,17 +487,17 @@ spec:
                 format: byte
                 type: string
               overrideSpec:
-                description: The override's spec at that time.
+                description: The override's spec at the time of the snapshot.
                 properties:
                   placement:
-                    description: The one placement that the override is for; absent means all.
+                    description: The placement that the override applies to. If unset, it applies to all placements.
                     properties:
                       name:
                         description: Name of the placement.
                         type: string
                       scope:
                         default: Cluster
-                        description: Which kind of placement is meant.
+                        description: Scope of the placement, which determines its kind.
                         enum:
                         - Cluster
                         - Namespaced
@@ -502,20 +506,20 @@ spec:
                     - name
                     type: object
                   policy:
-                    description: What changes where.
+                    description: The changes to make, and the clusters to make them on.
                     properties:
                       overrideRules:
-                        description: The rules; every one that matches a cluster applies, in order, up to a Delete.
+                        description: Override rules. All rules that match a cluster apply in order, up to the first Delete rule.
                         items:
-                          description: What changes on the clusters that a selector matches.
+                          description: Changes for the clusters that a selector matches.
                           properties:
                             clusterSelector:
-                              description: 'The clusters, by label: absent means none, a list without terms means all.'
+                              description: Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
                               properties:
                                 clusterSelectorTerms:
-                                  description: The terms; any one suffices.
+                                  description: Selector terms. A cluster must match at least one.
                                   items:
-                                    description: Describes clusters by labels and properties; all parts have to hold.
+                                    description: Selects clusters by labels and properties. A cluster must match all parts.
                                     properties:
                                       labelSelector:
                                         description: Labels of the MemberCluster.
@@ -551,12 +555,12 @@ spec:
                                         type: object
                                         x-kubernetes-map-type: atomic
                                       propertySelector:
-                                        description: Numeric tests of cluster properties; only in required terms.
+                                        description: Numeric requirements on cluster properties. Allowed only in required terms.
                                         properties:
                                           matchExpressions:
-                                            description: The tests; all have to hold.
+                                            description: The requirements. A cluster must meet all of them.
                                             items:
-                                              description: One numeric test.
+                                              description: A numeric requirement on one property.
                                               properties:
                                                 name:
                                                   description: Name of the property.
@@ -580,7 +584,7 @@ spec:
                                         - matchExpressions
                                         type: object
                                       propertySorter:
-                                        description: Ranks clusters by a property; only in preferred terms.
+                                        description: Ranks clusters by a property. Allowed only in preferred terms.
                                         properties:
                                           name:
                                             description: Name of the property.
@@ -607,7 +611,7 @@ spec:
                                 description: One operation of a JSON patch (RFC 6902).
                                 properties:
                                   op:
-                                    description: What is done.
+                                    description: The operation to perform.
                                     enum:
                                     - add
                                     - remove
@@ -617,7 +621,9 @@ spec:
                                     description: JSON pointer of the field (RFC 6901).
                                     type: string
                                   value:
-                                    description: The value; absent for remove. In its strings, variables such as `${MEMBER-CLUSTER-NAME}` are replaced.
+                                    description: |-
+                                      Value for the operation. Omit it for remove. The hub replaces variables such as `${MEMBER-CLUSTER-NAME}` in its
+                                      strings.
                                     x-kubernetes-preserve-unknown-fields: true
                                 required:
                                 - op
@@ -628,7 +634,7 @@ spec:
                               type: array
                             overrideType:
                               default: JSONPatch
-                              description: What a rule does to an object.
+                              description: How a rule changes an object.
                               enum:
                               - JSONPatch
                               - Delete
@@ -641,12 +647,12 @@ spec:
                     - overrideRules
                     type: object
                   resourceSelectors:
-                    description: The objects, in the override's own namespace.
+                    description: Objects to override, in the override's own namespace.
                     items:
                       description: Names an object in the override's namespace.
                       properties:
                         group:
-                          description: API group; empty means the core group.
+                          description: API group. Empty means the core group.
                           type: string
                         kind:
                           description: Kind.

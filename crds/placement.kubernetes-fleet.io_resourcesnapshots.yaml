@@ -52,7 +52,7 @@ spec:
             - selectedResources
             type: object
           status:
-            description: Observed state. Declared by the API; nothing writes it.
+            description: Observed state. The API declares this status, but nothing writes it.
             properties:
               conditions:
                 description: Conditions.

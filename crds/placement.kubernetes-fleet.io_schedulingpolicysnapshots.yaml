@@ -42,10 +42,10 @@ spec:
             description: Desired state.
             properties:
               policy:
-                description: The policy, without PickN's number.
+                description: The policy, without numberOfClusters.
                 properties:
                   affinity:
-                    description: What the clusters must or should be like.
+                    description: Requirements and preferences for clusters.
                     properties:
                       clusterAffinity:
                         description: Affinity to member clusters.
@@ -53,10 +53,10 @@ spec:
                           preferredDuringSchedulingIgnoredDuringExecution:
                             description: The weights of all matching terms add up to a cluster's score.
                             items:
-                              description: A weighted wish.
+                              description: A weighted preference.
                               properties:
                                 preference:
-                                  description: What a matching cluster is like.
+                                  description: Term that describes the preferred clusters.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -92,12 +92,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -121,7 +121,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -138,7 +138,7 @@ spec:
                                       type: object
                                   type: object
                                 weight:
-                                  description: Score of a match; negative repels.
+                                  description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                   format: int32
                                   maximum: 100
                                   minimum: -100
@@ -149,12 +149,12 @@ spec:
                               type: object
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: A cluster that matches none of the terms is not chosen.
+                            description: The scheduler does not choose a cluster that matches none of the terms.
                             properties:
                               clusterSelectorTerms:
-                                description: The terms; any one suffices.
+                                description: Selector terms. A cluster must match at least one.
                                 items:
-                                  description: Describes clusters by labels and properties; all parts have to hold.
+                                  description: Selects clusters by labels and properties. A cluster must match all parts.
                                   properties:
                                     labelSelector:
                                       description: Labels of the MemberCluster.
@@ -190,12 +190,12 @@ spec:
                                       type: object
                                       x-kubernetes-map-type: atomic
                                     propertySelector:
-                                      description: Numeric tests of cluster properties; only in required terms.
+                                      description: Numeric requirements on cluster properties. Allowed only in required terms.
                                       properties:
                                         matchExpressions:
-                                          description: The tests; all have to hold.
+                                          description: The requirements. A cluster must meet all of them.
                                           items:
-                                            description: One numeric test.
+                                            description: A numeric requirement on one property.
                                             properties:
                                               name:
                                                 description: Name of the property.
@@ -219,7 +219,7 @@ spec:
                                       - matchExpressions
                                       type: object
                                     propertySorter:
-                                      description: Ranks clusters by a property; only in preferred terms.
+                                      description: Ranks clusters by a property. Allowed only in preferred terms.
                                       properties:
                                         name:
                                           description: Name of the property.
@@ -243,28 +243,28 @@ spec:
                         type: object
                     type: object
                   clusterNames:
-                    description: The clusters of PickFixed.
+                    description: Names of the clusters to select with PickFixed.
                     items:
                       type: string
                     maxItems: 100
                     type: array
                   numberOfClusters:
-                    description: How many clusters PickN wants.
+                    description: Number of clusters to select with PickN.
                     format: int32
                     minimum: 0
                     type: integer
                   placementType:
                     default: PickAll
-                    description: How clusters are chosen.
+                    description: How the scheduler chooses clusters.
                     enum:
                     - PickAll
                     - PickN
                     - PickFixed
                     type: string
                   tolerations:
-                    description: Taints that do not keep the placement away.
+                    description: Taints that the placement tolerates.
                     items:
-                      description: Lets a placement onto clusters with a taint.
+                      description: Allows a placement on clusters that have a matching taint.
                       properties:
                         effect:
                           description: Effect of a taint.
@@ -272,11 +272,11 @@ spec:
                           - NoSchedule
                           type: string
                         key:
-                          description: Taint key; empty with `Exists` means every taint.
+                          description: Taint key. An empty key with `Exists` matches every taint.
                           type: string
                         operator:
                           default: Equal
-                          description: Comparison of a [`Toleration`].
+                          description: How a toleration matches a taint.
                           enum:
                           - Equal
                           - Exists
@@ -308,7 +308,7 @@ spec:
                           type: string
                         whenUnsatisfiable:
                           default: DoNotSchedule
-                          description: What happens when a spread constraint can't be met.
+                          description: How the scheduler handles a spread constraint that it can't satisfy.
                           enum:
                           - DoNotSchedule
                           - ScheduleAnyway
@@ -319,14 +319,14 @@ spec:
                     type: array
                 type: object
               policyHash:
-                description: Hash of the policy, without PickN's number.
+                description: Hash of the policy, without numberOfClusters.
                 format: byte
                 type: string
             required:
             - policyHash
             type: object
           status:
-            description: Observed state. What the scheduler decided.
+            description: Observed state. The scheduler's decisions.
             properties:
               conditions:
                 description: '`Scheduled`.'
@@ -376,22 +376,22 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedCRPGeneration:
-                description: Placement generation that the decisions are for.
+                description: Placement generation that the decisions apply to.
                 format: int64
                 type: integer
               targetClusters:
                 description: Selected clusters and some of the others, with the reasons.
                 items:
-                  description: Whether a cluster was chosen, and why.
+                  description: Whether the scheduler chose a cluster, and why.
                   properties:
                     clusterName:
-                      description: The cluster.
+                      description: Name of the cluster.
                       type: string
                     clusterScore:
-                      description: Its score; absent where nothing was scored.
+                      description: Score of the cluster. Unset if the scheduler did not score it.
                       properties:
                         affinityScore:
-                          description: Sum over the preferred affinity terms.
+                          description: Total score from the preferred affinity terms.
                           format: int32
                           type: integer
                         priorityScore:
@@ -400,10 +400,10 @@ spec:
                           type: integer
                       type: object
                     reason:
-                      description: Why, in words.
+                      description: Human-readable reason for the decision.
                       type: string
                     selected:
-                      description: Chosen or not.
+                      description: Whether the scheduler chose the cluster.
                       type: boolean
                   required:
                   - clusterName

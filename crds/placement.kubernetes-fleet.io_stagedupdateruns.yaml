@@ -47,7 +47,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: StagedUpdateRun brings one version of a ResourcePlacement to its clusters, stage by stage.
+        description: StagedUpdateRun rolls out one version of a ResourcePlacement to its clusters, stage by stage.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -61,12 +61,12 @@ spec:
             description: Desired state.
             properties:
               failureThreshold:
-                description: 'Extension: how many of all clusters of the run may fail; absent means that failures don''t end it.'
+                description: 'Extension: how many clusters may fail in the whole run. If unset, failures don''t end the run.'
                 properties:
                   count:
-                    description: What counts as failed; absent means everything.
+                    description: Kinds of failure to count. Defaults to all kinds.
                     items:
-                      description: Ways for a cluster to fail.
+                      description: A kind of cluster failure.
                       enum:
                       - ApplyFailed
                       - Unavailable
@@ -88,22 +88,20 @@ spec:
                     - message: maxFailures must not be negative
                       rule: type(self) != int || self >= 0
                   onExceeded:
-                    description: What happens when too many clusters have failed.
+                    description: Action to take when too many clusters have failed.
                     enum:
                     - Stop
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: |-
-                      How long a cluster that was updated may take to become available before it counts as Unavailable;
-                      absent means 5m.
+                    description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                 required:
                 - maxFailures
                 type: object
               membershipChanges:
-                description: What happens when a cluster comes or goes while a run is under way.
+                description: How a run in progress handles clusters that are added or removed.
                 enum:
                 - Skip
                 - Fail
@@ -117,18 +115,18 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out; empty or absent means the latest, as the content is when
-                  the run is initialized. Immutable.
+                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
-                description: Name of the strategy that says which stages there are. Immutable.
+                description: Name of the strategy that defines the stages. Immutable.
                 type: string
                 x-kubernetes-validations:
                 - message: stagedRolloutStrategyName is immutable
                   rule: self == oldSelf
               state:
                 default: Initialize
-                description: What a run is to do.
+                description: Desired state of the run.
                 enum:
                 - Initialize
                 - Run
@@ -139,7 +137,7 @@ spec:
             - stagedRolloutStrategyName
             type: object
             x-kubernetes-validations:
-            - message: 'state cannot go from Initialize to Stop: nothing moves yet'
+            - message: 'state cannot go from Initialize to Stop: the run has not started'
               rule: '!has(oldSelf.state) || oldSelf.state != ''Initialize'' || !has(self.state) || self.state != ''Stop'''
             - message: state cannot go from Run to Initialize; use Stop
               rule: '!has(oldSelf.state) || oldSelf.state != ''Run'' || (has(self.state) && self.state != ''Initialize'')'
@@ -148,13 +146,13 @@ spec:
             - message: resourceSnapshotIndex is immutable; create another run for another version
               rule: '(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '''') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '''')'
           status:
-            description: Observed state. What became of a run so far.
+            description: Observed state. Progress of the run.
             properties:
               appliedStrategy:
-                description: How the placement had manifests applied when the run was initialized.
+                description: The placement's apply strategy at the time the run was initialized.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -167,7 +165,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -180,14 +178,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -242,15 +240,15 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               deletionStageStatus:
-                description: The stage that removes what is no longer placed.
+                description: The stage that removes resources that are no longer placed.
                 properties:
                   afterStageTaskStatus:
-                    description: Tasks after its last cluster.
+                    description: Tasks that run after the stage updates its last cluster.
                     items:
-                      description: What became of a task.
+                      description: Status of a task.
                       properties:
                         approvalRequestName:
-                          description: Name of the request, of an Approval.
+                          description: Name of the approval request for an Approval task.
                           type: string
                         conditions:
                           description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -300,7 +298,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         type:
-                          description: What kind of task.
+                          description: Type of the task.
                           enum:
                           - TimedWait
                           - Approval
@@ -311,12 +309,12 @@ spec:
                     maxItems: 2
                     type: array
                   beforeStageTaskStatus:
-                    description: Tasks before its first cluster.
+                    description: Tasks that run before the stage updates its first cluster.
                     items:
-                      description: What became of a task.
+                      description: Status of a task.
                       properties:
                         approvalRequestName:
-                          description: Name of the request, of an Approval.
+                          description: Name of the approval request for an Approval task.
                           type: string
                         conditions:
                           description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -366,7 +364,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         type:
-                          description: What kind of task.
+                          description: Type of the task.
                           enum:
                           - TimedWait
                           - Approval
@@ -377,15 +375,15 @@ spec:
                     maxItems: 1
                     type: array
                   clusters:
-                    description: Its clusters, in order.
+                    description: Clusters of the stage, in order.
                     items:
-                      description: What became of a cluster.
+                      description: Status of a cluster in the run.
                       properties:
                         clusterName:
-                          description: Its name.
+                          description: Name of the cluster.
                           type: string
                         clusterResourceOverrideSnapshots:
-                          description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                          description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                           items:
                             type: string
                           type: array
@@ -437,13 +435,13 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         previous:
-                          description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                          description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                           properties:
                             applyStrategy:
-                              description: How manifests were applied, where that was another way than the run's.
+                              description: The previous apply strategy, if it differs from the run's.
                               properties:
                                 allowCoOwnership:
-                                  description: Owners other than ours are permitted on the object.
+                                  description: Whether an object may have owners other than Windlass.
                                   type: boolean
                                 comparisonOption:
                                   default: PartialComparison
@@ -456,7 +454,7 @@ spec:
                                   description: Options of server-side apply.
                                   properties:
                                     force:
-                                      description: Conflicts are resolved in our favour.
+                                      description: If true, Windlass takes over conflicting fields.
                                       type: boolean
                                   type: object
                                 type:
@@ -469,14 +467,14 @@ spec:
                                   type: string
                                 whenToApply:
                                   default: Always
-                                  description: Whether drifted objects are overwritten.
+                                  description: Whether to overwrite drifted objects.
                                   enum:
                                   - Always
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
                                   default: Always
-                                  description: What happens to objects that exist already and are not ours.
+                                  description: How to handle existing objects that Windlass does not own.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -505,11 +503,11 @@ spec:
                                 type: object
                               type: array
                             resourceSnapshotName:
-                              description: Name of the resource snapshot; absent means that it had none.
+                              description: Name of the resource snapshot. Unset if the cluster had none.
                               type: string
                           type: object
                         resourceOverrideSnapshots:
-                          description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                          description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                           items:
                             description: Name and namespace of an object.
                             properties:
@@ -576,14 +574,14 @@ spec:
                     - type
                     x-kubernetes-list-type: map
                   endTime:
-                    description: When it was done.
+                    description: When the stage finished.
                     format: date-time
                     type: string
                   stageName:
-                    description: Its name.
+                    description: Name of the stage.
                     type: string
                   startTime:
-                    description: When its first cluster was begun with.
+                    description: When the stage started to update its first cluster.
                     format: date-time
                     type: string
                 required:
@@ -591,36 +589,34 @@ spec:
                 - stageName
                 type: object
               joinedClusters:
-                description: |-
-                  Extension: clusters that were chosen after the run was initialized, by name; they wait for the next
-                  run.
+                description: 'Extension: names of the clusters chosen after the run was initialized. They wait for the next run.'
                 items:
                   type: string
                 maxItems: 1000
                 type: array
               policyObservedClusterCount:
-                description: How many clusters it chose.
+                description: Number of clusters that the policy snapshot chose.
                 type: integer
               policySnapshotIndexUsed:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that is rolled out.
+                description: Index of the resource snapshot that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
-                  Extension: the way back, in the order in which it is gone: the stages from the last that was begun,
-                  each with its clusters from the last that was moved.
+                  Extension: progress of the rollback, in rollback order. The stage that started last comes first. Within a stage,
+                  the cluster that was updated last comes first.
                 items:
-                  description: What became of a stage.
+                  description: Status of a stage.
                   properties:
                     afterStageTaskStatus:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -670,7 +666,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -681,12 +677,12 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTaskStatus:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -736,7 +732,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -747,15 +743,15 @@ spec:
                       maxItems: 1
                       type: array
                     clusters:
-                      description: Its clusters, in order.
+                      description: Clusters of the stage, in order.
                       items:
-                        description: What became of a cluster.
+                        description: Status of a cluster in the run.
                         properties:
                           clusterName:
-                            description: Its name.
+                            description: Name of the cluster.
                             type: string
                           clusterResourceOverrideSnapshots:
-                            description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               type: string
                             type: array
@@ -807,13 +803,13 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                             properties:
                               applyStrategy:
-                                description: How manifests were applied, where that was another way than the run's.
+                                description: The previous apply strategy, if it differs from the run's.
                                 properties:
                                   allowCoOwnership:
-                                    description: Owners other than ours are permitted on the object.
+                                    description: Whether an object may have owners other than Windlass.
                                     type: boolean
                                   comparisonOption:
                                     default: PartialComparison
@@ -826,7 +822,7 @@ spec:
                                     description: Options of server-side apply.
                                     properties:
                                       force:
-                                        description: Conflicts are resolved in our favour.
+                                        description: If true, Windlass takes over conflicting fields.
                                         type: boolean
                                     type: object
                                   type:
@@ -839,14 +835,14 @@ spec:
                                     type: string
                                   whenToApply:
                                     default: Always
-                                    description: Whether drifted objects are overwritten.
+                                    description: Whether to overwrite drifted objects.
                                     enum:
                                     - Always
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
                                     default: Always
-                                    description: What happens to objects that exist already and are not ours.
+                                    description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -875,11 +871,11 @@ spec:
                                   type: object
                                 type: array
                               resourceSnapshotName:
-                                description: Name of the resource snapshot; absent means that it had none.
+                                description: Name of the resource snapshot. Unset if the cluster had none.
                                 type: string
                             type: object
                           resourceOverrideSnapshots:
-                            description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               description: Name and namespace of an object.
                               properties:
@@ -946,14 +942,14 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     endTime:
-                      description: When it was done.
+                      description: When the stage finished.
                       format: date-time
                       type: string
                     stageName:
-                      description: Its name.
+                      description: Name of the stage.
                       type: string
                     startTime:
-                      description: When its first cluster was begun with.
+                      description: When the stage started to update its first cluster.
                       format: date-time
                       type: string
                   required:
@@ -962,7 +958,7 @@ spec:
                   type: object
                 type: array
               stagedUpdateStrategySnapshot:
-                description: The strategy as it was then.
+                description: The update strategy at the time the run was initialized.
                 properties:
                   stages:
                     description: The stages, in order.
@@ -970,18 +966,18 @@ spec:
                       description: A stage.
                       properties:
                         afterStageTasks:
-                          description: Tasks after its last cluster.
+                          description: Tasks that run after the stage updates its last cluster.
                           items:
                             description: A gate before or after a stage.
                             properties:
                               type:
-                                description: What kind of task.
+                                description: Type of the task.
                                 enum:
                                 - TimedWait
                                 - Approval
                                 type: string
                               waitTime:
-                                description: How long is waited, of a TimedWait.
+                                description: How long a TimedWait task waits.
                                 pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                                 type: string
                             required:
@@ -990,18 +986,18 @@ spec:
                           maxItems: 2
                           type: array
                         beforeStageTasks:
-                          description: Tasks before its first cluster.
+                          description: Tasks that run before the stage updates its first cluster.
                           items:
                             description: A gate before or after a stage.
                             properties:
                               type:
-                                description: What kind of task.
+                                description: Type of the task.
                                 enum:
                                 - TimedWait
                                 - Approval
                                 type: string
                               waitTime:
-                                description: How long is waited, of a TimedWait.
+                                description: How long a TimedWait task waits.
                                 pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                                 type: string
                             required:
@@ -1013,9 +1009,9 @@ spec:
                           description: 'Extension: how many clusters of the stage may fail.'
                           properties:
                             count:
-                              description: What counts as failed; absent means everything.
+                              description: Kinds of failure to count. Defaults to all kinds.
                               items:
-                                description: Ways for a cluster to fail.
+                                description: A kind of cluster failure.
                                 enum:
                                 - ApplyFailed
                                 - Unavailable
@@ -1034,22 +1030,20 @@ spec:
                               pattern: ^(100|[1-9]?[0-9])%$
                               x-kubernetes-int-or-string: true
                             onExceeded:
-                              description: What happens when too many clusters have failed.
+                              description: Action to take when too many clusters have failed.
                               enum:
                               - Stop
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: |-
-                                How long a cluster that was updated may take to become available before it counts as Unavailable;
-                                absent means 5m.
+                              description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
                           - maxFailures
                           type: object
                         labelSelector:
-                          description: Labels of its clusters; empty means all of them, absent none.
+                          description: Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -1087,17 +1081,17 @@ spec:
                           - type: string
                           default: 1
                           description: |-
-                            How many clusters are updated at once: a number, or a percentage of the stage's, rounded down, one at
-                            least; absent means 1.
+                            Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
+                            least 1. Defaults to 1.
                           pattern: ^(100|[1-9][0-9]?)%$
                           x-kubernetes-int-or-string: true
                         name:
-                          description: Its name; part of the names of approval requests.
+                          description: Name of the stage. The names of its approval requests include it.
                           maxLength: 63
                           pattern: ^[a-z0-9]+$
                           type: string
                         sortingLabelKey:
-                          description: Label whose whole number decides the order of clusters, before their names.
+                          description: Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
                           type: string
                       required:
                       - name
@@ -1110,15 +1104,15 @@ spec:
               stagesStatus:
                 description: The stages, in order.
                 items:
-                  description: What became of a stage.
+                  description: Status of a stage.
                   properties:
                     afterStageTaskStatus:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -1168,7 +1162,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -1179,12 +1173,12 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTaskStatus:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -1234,7 +1228,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -1245,15 +1239,15 @@ spec:
                       maxItems: 1
                       type: array
                     clusters:
-                      description: Its clusters, in order.
+                      description: Clusters of the stage, in order.
                       items:
-                        description: What became of a cluster.
+                        description: Status of a cluster in the run.
                         properties:
                           clusterName:
-                            description: Its name.
+                            description: Name of the cluster.
                             type: string
                           clusterResourceOverrideSnapshots:
-                            description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               type: string
                             type: array
@@ -1305,13 +1299,13 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                             properties:
                               applyStrategy:
-                                description: How manifests were applied, where that was another way than the run's.
+                                description: The previous apply strategy, if it differs from the run's.
                                 properties:
                                   allowCoOwnership:
-                                    description: Owners other than ours are permitted on the object.
+                                    description: Whether an object may have owners other than Windlass.
                                     type: boolean
                                   comparisonOption:
                                     default: PartialComparison
@@ -1324,7 +1318,7 @@ spec:
                                     description: Options of server-side apply.
                                     properties:
                                       force:
-                                        description: Conflicts are resolved in our favour.
+                                        description: If true, Windlass takes over conflicting fields.
                                         type: boolean
                                     type: object
                                   type:
@@ -1337,14 +1331,14 @@ spec:
                                     type: string
                                   whenToApply:
                                     default: Always
-                                    description: Whether drifted objects are overwritten.
+                                    description: Whether to overwrite drifted objects.
                                     enum:
                                     - Always
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
                                     default: Always
-                                    description: What happens to objects that exist already and are not ours.
+                                    description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -1373,11 +1367,11 @@ spec:
                                   type: object
                                 type: array
                               resourceSnapshotName:
-                                description: Name of the resource snapshot; absent means that it had none.
+                                description: Name of the resource snapshot. Unset if the cluster had none.
                                 type: string
                             type: object
                           resourceOverrideSnapshots:
-                            description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               description: Name and namespace of an object.
                               properties:
@@ -1444,14 +1438,14 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     endTime:
-                      description: When it was done.
+                      description: When the stage finished.
                       format: date-time
                       type: string
                     stageName:
-                      description: Its name.
+                      description: Name of the stage.
                       type: string
                     startTime:
-                      description: When its first cluster was begun with.
+                      description: When the stage started to update its first cluster.
                       format: date-time
                       type: string
                   required:
@@ -1499,7 +1493,7 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: StagedUpdateRun brings one version of a ResourcePlacement to its clusters, stage by stage.
+        description: StagedUpdateRun rolls out one version of a ResourcePlacement to its clusters, stage by stage.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -1513,12 +1507,12 @@ spec:
             description: Desired state.
             properties:
               failureThreshold:
-                description: 'Extension: how many of all clusters of the run may fail; absent means that failures don''t end it.'
+                description: 'Extension: how many clusters may fail in the whole run. If unset, failures don''t end the run.'
                 properties:
                   count:
-                    description: What counts as failed; absent means everything.
+                    description: Kinds of failure to count. Defaults to all kinds.
                     items:
-                      description: Ways for a cluster to fail.
+                      description: A kind of cluster failure.
                       enum:
                       - ApplyFailed
                       - Unavailable
@@ -1540,22 +1534,20 @@ spec:
                     - message: maxFailures must not be negative
                       rule: type(self) != int || self >= 0
                   onExceeded:
-                    description: What happens when too many clusters have failed.
+                    description: Action to take when too many clusters have failed.
                     enum:
                     - Stop
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: |-
-                      How long a cluster that was updated may take to become available before it counts as Unavailable;
-                      absent means 5m.
+                    description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                 required:
                 - maxFailures
                 type: object
               membershipChanges:
-                description: What happens when a cluster comes or goes while a run is under way.
+                description: How a run in progress handles clusters that are added or removed.
                 enum:
                 - Skip
                 - Fail
@@ -1569,18 +1561,18 @@ spec:
                   rule: self == oldSelf
               resourceSnapshotIndex:
                 description: |-
-                  Index of the resource snapshot to roll out; empty or absent means the latest, as the content is when
-                  the run is initialized. Immutable.
+                  Index of the resource snapshot to roll out. If empty or unset, the run uses the latest content at the time it is
+                  initialized. Immutable.
                 type: string
               stagedRolloutStrategyName:
-                description: Name of the strategy that says which stages there are. Immutable.
+                description: Name of the strategy that defines the stages. Immutable.
                 type: string
                 x-kubernetes-validations:
                 - message: stagedRolloutStrategyName is immutable
                   rule: self == oldSelf
               state:
                 default: Initialize
-                description: What a run is to do.
+                description: Desired state of the run.
                 enum:
                 - Initialize
                 - Run
@@ -1591,7 +1583,7 @@ spec:
             - stagedRolloutStrategyName
             type: object
             x-kubernetes-validations:
-            - message: 'state cannot go from Initialize to Stop: nothing moves yet'
+            - message: 'state cannot go from Initialize to Stop: the run has not started'
               rule: '!has(oldSelf.state) || oldSelf.state != ''Initialize'' || !has(self.state) || self.state != ''Stop'''
             - message: state cannot go from Run to Initialize; use Stop
               rule: '!has(oldSelf.state) || oldSelf.state != ''Run'' || (has(self.state) && self.state != ''Initialize'')'
@@ -1600,13 +1592,13 @@ spec:
             - message: resourceSnapshotIndex is immutable; create another run for another version
               rule: '(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '''') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '''')'
           status:
-            description: Observed state. What became of a run so far.
+            description: Observed state. Progress of the run.
             properties:
               appliedStrategy:
-                description: How the placement had manifests applied when the run was initialized.
+                description: The placement's apply strategy at the time the run was initialized.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -1619,7 +1611,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -1632,14 +1624,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -1694,15 +1686,15 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               deletionStageStatus:
-                description: The stage that removes what is no longer placed.
+                description: The stage that removes resources that are no longer placed.
                 properties:
                   afterStageTaskStatus:
-                    description: Tasks after its last cluster.
+                    description: Tasks that run after the stage updates its last cluster.
                     items:
-                      description: What became of a task.
+                      description: Status of a task.
                       properties:
                         approvalRequestName:
-                          description: Name of the request, of an Approval.
+                          description: Name of the approval request for an Approval task.
                           type: string
                         conditions:
                           description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -1752,7 +1744,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         type:
-                          description: What kind of task.
+                          description: Type of the task.
                           enum:
                           - TimedWait
                           - Approval
@@ -1763,12 +1755,12 @@ spec:
                     maxItems: 2
                     type: array
                   beforeStageTaskStatus:
-                    description: Tasks before its first cluster.
+                    description: Tasks that run before the stage updates its first cluster.
                     items:
-                      description: What became of a task.
+                      description: Status of a task.
                       properties:
                         approvalRequestName:
-                          description: Name of the request, of an Approval.
+                          description: Name of the approval request for an Approval task.
                           type: string
                         conditions:
                           description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -1818,7 +1810,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         type:
-                          description: What kind of task.
+                          description: Type of the task.
                           enum:
                           - TimedWait
                           - Approval
@@ -1829,15 +1821,15 @@ spec:
                     maxItems: 1
                     type: array
                   clusters:
-                    description: Its clusters, in order.
+                    description: Clusters of the stage, in order.
                     items:
-                      description: What became of a cluster.
+                      description: Status of a cluster in the run.
                       properties:
                         clusterName:
-                          description: Its name.
+                          description: Name of the cluster.
                           type: string
                         clusterResourceOverrideSnapshots:
-                          description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                          description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                           items:
                             type: string
                           type: array
@@ -1889,13 +1881,13 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         previous:
-                          description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                          description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                           properties:
                             applyStrategy:
-                              description: How manifests were applied, where that was another way than the run's.
+                              description: The previous apply strategy, if it differs from the run's.
                               properties:
                                 allowCoOwnership:
-                                  description: Owners other than ours are permitted on the object.
+                                  description: Whether an object may have owners other than Windlass.
                                   type: boolean
                                 comparisonOption:
                                   default: PartialComparison
@@ -1908,7 +1900,7 @@ spec:
                                   description: Options of server-side apply.
                                   properties:
                                     force:
-                                      description: Conflicts are resolved in our favour.
+                                      description: If true, Windlass takes over conflicting fields.
                                       type: boolean
                                   type: object
                                 type:
@@ -1921,14 +1913,14 @@ spec:
                                   type: string
                                 whenToApply:
                                   default: Always
-                                  description: Whether drifted objects are overwritten.
+                                  description: Whether to overwrite drifted objects.
                                   enum:
                                   - Always
                                   - IfNotDrifted
                                   type: string
                                 whenToTakeOver:
                                   default: Always
-                                  description: What happens to objects that exist already and are not ours.
+                                  description: How to handle existing objects that Windlass does not own.
                                   enum:
                                   - Always
                                   - IfNoDiff
@@ -1957,11 +1949,11 @@ spec:
                                 type: object
                               type: array
                             resourceSnapshotName:
-                              description: Name of the resource snapshot; absent means that it had none.
+                              description: Name of the resource snapshot. Unset if the cluster had none.
                               type: string
                           type: object
                         resourceOverrideSnapshots:
-                          description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                          description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                           items:
                             description: Name and namespace of an object.
                             properties:
@@ -2028,14 +2020,14 @@ spec:
                     - type
                     x-kubernetes-list-type: map
                   endTime:
-                    description: When it was done.
+                    description: When the stage finished.
                     format: date-time
                     type: string
                   stageName:
-                    description: Its name.
+                    description: Name of the stage.
                     type: string
                   startTime:
-                    description: When its first cluster was begun with.
+                    description: When the stage started to update its first cluster.
                     format: date-time
                     type: string
                 required:
@@ -2043,36 +2035,34 @@ spec:
                 - stageName
                 type: object
               joinedClusters:
-                description: |-
-                  Extension: clusters that were chosen after the run was initialized, by name; they wait for the next
-                  run.
+                description: 'Extension: names of the clusters chosen after the run was initialized. They wait for the next run.'
                 items:
                   type: string
                 maxItems: 1000
                 type: array
               policyObservedClusterCount:
-                description: How many clusters it chose.
+                description: Number of clusters that the policy snapshot chose.
                 type: integer
               policySnapshotIndexUsed:
                 description: Index of the policy snapshot that chose the clusters.
                 type: string
               resourceSnapshotIndexUsed:
-                description: Index of the resource snapshot that is rolled out.
+                description: Index of the resource snapshot that the run rolls out.
                 type: string
               rollbackStatus:
                 description: |-
-                  Extension: the way back, in the order in which it is gone: the stages from the last that was begun,
-                  each with its clusters from the last that was moved.
+                  Extension: progress of the rollback, in rollback order. The stage that started last comes first. Within a stage,
+                  the cluster that was updated last comes first.
                 items:
-                  description: What became of a stage.
+                  description: Status of a stage.
                   properties:
                     afterStageTaskStatus:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -2122,7 +2112,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -2133,12 +2123,12 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTaskStatus:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -2188,7 +2178,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -2199,15 +2189,15 @@ spec:
                       maxItems: 1
                       type: array
                     clusters:
-                      description: Its clusters, in order.
+                      description: Clusters of the stage, in order.
                       items:
-                        description: What became of a cluster.
+                        description: Status of a cluster in the run.
                         properties:
                           clusterName:
-                            description: Its name.
+                            description: Name of the cluster.
                             type: string
                           clusterResourceOverrideSnapshots:
-                            description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               type: string
                             type: array
@@ -2259,13 +2249,13 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                             properties:
                               applyStrategy:
-                                description: How manifests were applied, where that was another way than the run's.
+                                description: The previous apply strategy, if it differs from the run's.
                                 properties:
                                   allowCoOwnership:
-                                    description: Owners other than ours are permitted on the object.
+                                    description: Whether an object may have owners other than Windlass.
                                     type: boolean
                                   comparisonOption:
                                     default: PartialComparison
@@ -2278,7 +2268,7 @@ spec:
                                     description: Options of server-side apply.
                                     properties:
                                       force:
-                                        description: Conflicts are resolved in our favour.
+                                        description: If true, Windlass takes over conflicting fields.
                                         type: boolean
                                     type: object
                                   type:
@@ -2291,14 +2281,14 @@ spec:
                                     type: string
                                   whenToApply:
                                     default: Always
-                                    description: Whether drifted objects are overwritten.
+                                    description: Whether to overwrite drifted objects.
                                     enum:
                                     - Always
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
                                     default: Always
-                                    description: What happens to objects that exist already and are not ours.
+                                    description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -2327,11 +2317,11 @@ spec:
                                   type: object
                                 type: array
                               resourceSnapshotName:
-                                description: Name of the resource snapshot; absent means that it had none.
+                                description: Name of the resource snapshot. Unset if the cluster had none.
                                 type: string
                             type: object
                           resourceOverrideSnapshots:
-                            description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               description: Name and namespace of an object.
                               properties:
@@ -2398,14 +2388,14 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     endTime:
-                      description: When it was done.
+                      description: When the stage finished.
                       format: date-time
                       type: string
                     stageName:
-                      description: Its name.
+                      description: Name of the stage.
                       type: string
                     startTime:
-                      description: When its first cluster was begun with.
+                      description: When the stage started to update its first cluster.
                       format: date-time
                       type: string
                   required:
@@ -2414,7 +2404,7 @@ spec:
                   type: object
                 type: array
               stagedUpdateStrategySnapshot:
-                description: The strategy as it was then.
+                description: The update strategy at the time the run was initialized.
                 properties:
                   stages:
                     description: The stages, in order.
@@ -2422,18 +2412,18 @@ spec:
                       description: A stage.
                       properties:
                         afterStageTasks:
-                          description: Tasks after its last cluster.
+                          description: Tasks that run after the stage updates its last cluster.
                           items:
                             description: A gate before or after a stage.
                             properties:
                               type:
-                                description: What kind of task.
+                                description: Type of the task.
                                 enum:
                                 - TimedWait
                                 - Approval
                                 type: string
                               waitTime:
-                                description: How long is waited, of a TimedWait.
+                                description: How long a TimedWait task waits.
                                 pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                                 type: string
                             required:
@@ -2442,18 +2432,18 @@ spec:
                           maxItems: 2
                           type: array
                         beforeStageTasks:
-                          description: Tasks before its first cluster.
+                          description: Tasks that run before the stage updates its first cluster.
                           items:
                             description: A gate before or after a stage.
                             properties:
                               type:
-                                description: What kind of task.
+                                description: Type of the task.
                                 enum:
                                 - TimedWait
                                 - Approval
                                 type: string
                               waitTime:
-                                description: How long is waited, of a TimedWait.
+                                description: How long a TimedWait task waits.
                                 pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                                 type: string
                             required:
@@ -2465,9 +2455,9 @@ spec:
                           description: 'Extension: how many clusters of the stage may fail.'
                           properties:
                             count:
-                              description: What counts as failed; absent means everything.
+                              description: Kinds of failure to count. Defaults to all kinds.
                               items:
-                                description: Ways for a cluster to fail.
+                                description: A kind of cluster failure.
                                 enum:
                                 - ApplyFailed
                                 - Unavailable
@@ -2486,22 +2476,20 @@ spec:
                               pattern: ^(100|[1-9]?[0-9])%$
                               x-kubernetes-int-or-string: true
                             onExceeded:
-                              description: What happens when too many clusters have failed.
+                              description: Action to take when too many clusters have failed.
                               enum:
                               - Stop
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: |-
-                                How long a cluster that was updated may take to become available before it counts as Unavailable;
-                                absent means 5m.
+                              description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
                           - maxFailures
                           type: object
                         labelSelector:
-                          description: Labels of its clusters; empty means all of them, absent none.
+                          description: Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -2539,17 +2527,17 @@ spec:
                           - type: string
                           default: 1
                           description: |-
-                            How many clusters are updated at once: a number, or a percentage of the stage's, rounded down, one at
-                            least; absent means 1.
+                            Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
+                            least 1. Defaults to 1.
                           pattern: ^(100|[1-9][0-9]?)%$
                           x-kubernetes-int-or-string: true
                         name:
-                          description: Its name; part of the names of approval requests.
+                          description: Name of the stage. The names of its approval requests include it.
                           maxLength: 63
                           pattern: ^[a-z0-9]+$
                           type: string
                         sortingLabelKey:
-                          description: Label whose whole number decides the order of clusters, before their names.
+                          description: Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
                           type: string
                       required:
                       - name
@@ -2562,15 +2550,15 @@ spec:
               stagesStatus:
                 description: The stages, in order.
                 items:
-                  description: What became of a stage.
+                  description: Status of a stage.
                   properties:
                     afterStageTaskStatus:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -2620,7 +2608,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -2631,12 +2619,12 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTaskStatus:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
-                        description: What became of a task.
+                        description: Status of a task.
                         properties:
                           approvalRequestName:
-                            description: Name of the request, of an Approval.
+                            description: Name of the approval request for an Approval task.
                             type: string
                           conditions:
                             description: ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
@@ -2686,7 +2674,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
@@ -2697,15 +2685,15 @@ spec:
                       maxItems: 1
                       type: array
                     clusters:
-                      description: Its clusters, in order.
+                      description: Clusters of the stage, in order.
                       items:
-                        description: What became of a cluster.
+                        description: Status of a cluster in the run.
                         properties:
                           clusterName:
-                            description: Its name.
+                            description: Name of the cluster.
                             type: string
                           clusterResourceOverrideSnapshots:
-                            description: ClusterResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ClusterResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               type: string
                             type: array
@@ -2757,13 +2745,13 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: what it had before the run moved it; absent when the run has not moved it.'
+                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
                             properties:
                               applyStrategy:
-                                description: How manifests were applied, where that was another way than the run's.
+                                description: The previous apply strategy, if it differs from the run's.
                                 properties:
                                   allowCoOwnership:
-                                    description: Owners other than ours are permitted on the object.
+                                    description: Whether an object may have owners other than Windlass.
                                     type: boolean
                                   comparisonOption:
                                     default: PartialComparison
@@ -2776,7 +2764,7 @@ spec:
                                     description: Options of server-side apply.
                                     properties:
                                       force:
-                                        description: Conflicts are resolved in our favour.
+                                        description: If true, Windlass takes over conflicting fields.
                                         type: boolean
                                     type: object
                                   type:
@@ -2789,14 +2777,14 @@ spec:
                                     type: string
                                   whenToApply:
                                     default: Always
-                                    description: Whether drifted objects are overwritten.
+                                    description: Whether to overwrite drifted objects.
                                     enum:
                                     - Always
                                     - IfNotDrifted
                                     type: string
                                   whenToTakeOver:
                                     default: Always
-                                    description: What happens to objects that exist already and are not ours.
+                                    description: How to handle existing objects that Windlass does not own.
                                     enum:
                                     - Always
                                     - IfNoDiff
@@ -2825,11 +2813,11 @@ spec:
                                   type: object
                                 type: array
                               resourceSnapshotName:
-                                description: Name of the resource snapshot; absent means that it had none.
+                                description: Name of the resource snapshot. Unset if the cluster had none.
                                 type: string
                             type: object
                           resourceOverrideSnapshots:
-                            description: ResourceOverride snapshots that it gets, fixed when the run was initialized.
+                            description: ResourceOverride snapshots for the cluster, chosen when the run was initialized.
                             items:
                               description: Name and namespace of an object.
                               properties:
@@ -2896,14 +2884,14 @@ spec:
                       - type
                       x-kubernetes-list-type: map
                     endTime:
-                      description: When it was done.
+                      description: When the stage finished.
                       format: date-time
                       type: string
                     stageName:
-                      description: Its name.
+                      description: Name of the stage.
                       type: string
                     startTime:
-                      description: When its first cluster was begun with.
+                      description: When the stage started to update its first cluster.
                       format: date-time
                       type: string
                   required:

@@ -21,7 +21,7 @@ spec:
   - name: v1
     schema:
       openAPIV3Schema:
-        description: StagedUpdateStrategy says in which stages the clusters of a ResourcePlacement are updated.
+        description: StagedUpdateStrategy defines the stages for updating the clusters of a ResourcePlacement.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -40,18 +40,18 @@ spec:
                   description: A stage.
                   properties:
                     afterStageTasks:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
                         description: A gate before or after a stage.
                         properties:
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
                             type: string
                           waitTime:
-                            description: How long is waited, of a TimedWait.
+                            description: How long a TimedWait task waits.
                             pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                             type: string
                         required:
@@ -65,18 +65,18 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTasks:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
                         description: A gate before or after a stage.
                         properties:
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
                             type: string
                           waitTime:
-                            description: How long is waited, of a TimedWait.
+                            description: How long a TimedWait task waits.
                             pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                             type: string
                         required:
@@ -93,9 +93,9 @@ spec:
                       description: 'Extension: how many clusters of the stage may fail.'
                       properties:
                         count:
-                          description: What counts as failed; absent means everything.
+                          description: Kinds of failure to count. Defaults to all kinds.
                           items:
-                            description: Ways for a cluster to fail.
+                            description: A kind of cluster failure.
                             enum:
                             - ApplyFailed
                             - Unavailable
@@ -117,22 +117,20 @@ spec:
                           - message: maxFailures must not be negative
                             rule: type(self) != int || self >= 0
                         onExceeded:
-                          description: What happens when too many clusters have failed.
+                          description: Action to take when too many clusters have failed.
                           enum:
                           - Stop
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: |-
-                            How long a cluster that was updated may take to become available before it counts as Unavailable;
-                            absent means 5m.
+                          description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
                       - maxFailures
                       type: object
                     labelSelector:
-                      description: Labels of its clusters; empty means all of them, absent none.
+                      description: Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -170,20 +168,20 @@ spec:
                       - type: string
                       default: 1
                       description: |-
-                        How many clusters are updated at once: a number, or a percentage of the stage's, rounded down, one at
-                        least; absent means 1.
+                        Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
+                        least 1. Defaults to 1.
                       pattern: ^(100|[1-9][0-9]?)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: maxConcurrency must be 1 or more, or a percentage
                         rule: type(self) != int || self >= 1
                     name:
-                      description: Its name; part of the names of approval requests.
+                      description: Name of the stage. The names of its approval requests include it.
                       maxLength: 63
                       pattern: ^[a-z0-9]+$
                       type: string
                     sortingLabelKey:
-                      description: Label whose whole number decides the order of clusters, before their names.
+                      description: Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
                       type: string
                   required:
                   - name
@@ -191,7 +189,7 @@ spec:
                 maxItems: 31
                 type: array
                 x-kubernetes-validations:
-                - message: stages must not have the same name twice
+                - message: stage names must be unique
                   rule: self.all(x, self.exists_one(y, y.name == x.name))
             required:
             - stages
@@ -204,7 +202,7 @@ spec:
   - name: v1beta1
     schema:
       openAPIV3Schema:
-        description: StagedUpdateStrategy says in which stages the clusters of a ResourcePlacement are updated.
+        description: StagedUpdateStrategy defines the stages for updating the clusters of a ResourcePlacement.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -223,18 +221,18 @@ spec:
                   description: A stage.
                   properties:
                     afterStageTasks:
-                      description: Tasks after its last cluster.
+                      description: Tasks that run after the stage updates its last cluster.
                       items:
                         description: A gate before or after a stage.
                         properties:
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
                             type: string
                           waitTime:
-                            description: How long is waited, of a TimedWait.
+                            description: How long a TimedWait task waits.
                             pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                             type: string
                         required:
@@ -248,18 +246,18 @@ spec:
                       maxItems: 2
                       type: array
                     beforeStageTasks:
-                      description: Tasks before its first cluster.
+                      description: Tasks that run before the stage updates its first cluster.
                       items:
                         description: A gate before or after a stage.
                         properties:
                           type:
-                            description: What kind of task.
+                            description: Type of the task.
                             enum:
                             - TimedWait
                             - Approval
                             type: string
                           waitTime:
-                            description: How long is waited, of a TimedWait.
+                            description: How long a TimedWait task waits.
                             pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                             type: string
                         required:
@@ -276,9 +274,9 @@ spec:
                       description: 'Extension: how many clusters of the stage may fail.'
                       properties:
                         count:
-                          description: What counts as failed; absent means everything.
+                          description: Kinds of failure to count. Defaults to all kinds.
                           items:
-                            description: Ways for a cluster to fail.
+                            description: A kind of cluster failure.
                             enum:
                             - ApplyFailed
                             - Unavailable
@@ -300,22 +298,20 @@ spec:
                           - message: maxFailures must not be negative
                             rule: type(self) != int || self >= 0
                         onExceeded:
-                          description: What happens when too many clusters have failed.
+                          description: Action to take when too many clusters have failed.
                           enum:
                           - Stop
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: |-
-                            How long a cluster that was updated may take to become available before it counts as Unavailable;
-                            absent means 5m.
+                          description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
                       - maxFailures
                       type: object
                     labelSelector:
-                      description: Labels of its clusters; empty means all of them, absent none.
+                      description: Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
@@ -353,20 +349,20 @@ spec:
                       - type: string
                       default: 1
                       description: |-
-                        How many clusters are updated at once: a number, or a percentage of the stage's, rounded down, one at
-                        least; absent means 1.
+                        Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
+                        least 1. Defaults to 1.
                       pattern: ^(100|[1-9][0-9]?)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: maxConcurrency must be 1 or more, or a percentage
                         rule: type(self) != int || self >= 1
                     name:
-                      description: Its name; part of the names of approval requests.
+                      description: Name of the stage. The names of its approval requests include it.
                       maxLength: 63
                       pattern: ^[a-z0-9]+$
                       type: string
                     sortingLabelKey:
-                      description: Label whose whole number decides the order of clusters, before their names.
+                      description: Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
                       type: string
                   required:
                   - name
@@ -374,7 +370,7 @@ spec:
                 maxItems: 31
                 type: array
                 x-kubernetes-validations:
-                - message: stages must not have the same name twice
+                - message: stage names must be unique
                   rule: self.all(x, self.exists_one(y, y.name == x.name))
             required:
             - stages

@@ -19,7 +19,7 @@ spec:
   - name: v1
     schema:
       openAPIV3Schema:
-        description: Work is what one placement wants on one cluster, or a part of it.
+        description: Work holds some or all of the manifests of one placement for one cluster.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -33,10 +33,10 @@ spec:
             description: Desired state.
             properties:
               applyStrategy:
-                description: How they are applied.
+                description: How to apply the objects.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -49,7 +49,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -62,14 +62,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -77,7 +77,7 @@ spec:
                     type: string
                 type: object
               reportBackStrategy:
-                description: Whether their status is mirrored to the hub.
+                description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
                     description: Where the mirrored status goes.
@@ -87,7 +87,7 @@ spec:
                     type: string
                   type:
                     default: Disabled
-                    description: Mirror, or not.
+                    description: Whether to mirror the status of placed objects to the hub.
                     enum:
                     - Disabled
                     - Mirror
@@ -99,10 +99,10 @@ spec:
                 - message: when reportBackStrategy.type is Mirror, a destination must be specified
                   rule: '!(self.type == ''Mirror'' && !has(self.destination))'
               workload:
-                description: The objects.
+                description: The objects to apply.
                 properties:
                   manifests:
-                    description: Whole objects; their order defines their ordinals.
+                    description: Complete objects. Their order defines their ordinals.
                     items:
                       type: object
                       x-kubernetes-embedded-resource: true
@@ -111,7 +111,7 @@ spec:
                 type: object
             type: object
           status:
-            description: Observed state. How a Work fares. Written by the agent alone.
+            description: Observed state. Only the agent writes the status of a Work.
             properties:
               conditions:
                 description: Applied, Available, DiffReported, StatusTrimmed.
@@ -158,15 +158,15 @@ spec:
                   type: object
                 type: array
               manifestConditions:
-                description: One per object.
+                description: One entry per object.
                 items:
-                  description: How one object fares.
+                  description: Status of one object.
                   properties:
                     backReportedStatus:
-                      description: The object's status, mirrored.
+                      description: Mirrored status of the object.
                       properties:
                         observationTime:
-                          description: When it was read.
+                          description: When the status was observed.
                           format: date-time
                           type: string
                         observedStatus:
@@ -225,15 +225,15 @@ spec:
                       description: How the member's object differs.
                       properties:
                         firstDiffedObservedTime:
-                          description: When it was first seen.
+                          description: When the difference was first seen.
                           format: date-time
                           type: string
                         observationTime:
-                          description: When it was last looked at.
+                          description: When the difference was last checked.
                           format: date-time
                           type: string
                         observedDiffs:
-                          description: What differs.
+                          description: Fields that differ.
                           items:
                             description: One differing field.
                             properties:
@@ -241,17 +241,17 @@ spec:
                                 description: JSON pointer of the field.
                                 type: string
                               valueInHub:
-                                description: The hub's value; absent when the hub has none.
+                                description: The hub's value. Unset when the hub has none.
                                 type: string
                               valueInMember:
-                                description: The member's value; absent when the member has none.
+                                description: The member's value. Unset when the member has none.
                                 type: string
                             required:
                             - path
                             type: object
                           type: array
                         observedInMemberClusterGeneration:
-                          description: Generation of the member's object; absent when it does not exist.
+                          description: Generation of the member's object. Unset when it does not exist.
                           format: int64
                           type: integer
                       required:
@@ -259,18 +259,18 @@ spec:
                       - observationTime
                       type: object
                     driftDetails:
-                      description: What somebody changed on the member.
+                      description: Changes made to the object on the member.
                       properties:
                         firstDriftedObservedTime:
-                          description: When it was first seen.
+                          description: When the drift was first seen.
                           format: date-time
                           type: string
                         observationTime:
-                          description: When it was last looked at.
+                          description: When the drift was last checked.
                           format: date-time
                           type: string
                         observedDrifts:
-                          description: What differs.
+                          description: Fields that differ.
                           items:
                             description: One differing field.
                             properties:
@@ -278,10 +278,10 @@ spec:
                                 description: JSON pointer of the field.
                                 type: string
                               valueInHub:
-                                description: The hub's value; absent when the hub has none.
+                                description: The hub's value. Unset when the hub has none.
                                 type: string
                               valueInMember:
-                                description: The member's value; absent when the member has none.
+                                description: The member's value. Unset when the member has none.
                                 type: string
                             required:
                             - path
@@ -297,7 +297,7 @@ spec:
                       - observedInMemberClusterGeneration
                       type: object
                     identifier:
-                      description: Which object.
+                      description: Identifies the object.
                       properties:
                         group:
                           description: API group.
@@ -339,7 +339,7 @@ spec:
   - name: v1beta1
     schema:
       openAPIV3Schema:
-        description: Work is what one placement wants on one cluster, or a part of it.
+        description: Work holds some or all of the manifests of one placement for one cluster.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -353,10 +353,10 @@ spec:
             description: Desired state.
             properties:
               applyStrategy:
-                description: How they are applied.
+                description: How to apply the objects.
                 properties:
                   allowCoOwnership:
-                    description: Owners other than ours are permitted on the object.
+                    description: Whether an object may have owners other than Windlass.
                     type: boolean
                   comparisonOption:
                     default: PartialComparison
@@ -369,7 +369,7 @@ spec:
                     description: Options of server-side apply.
                     properties:
                       force:
-                        description: Conflicts are resolved in our favour.
+                        description: If true, Windlass takes over conflicting fields.
                         type: boolean
                     type: object
                   type:
@@ -382,14 +382,14 @@ spec:
                     type: string
                   whenToApply:
                     default: Always
-                    description: Whether drifted objects are overwritten.
+                    description: Whether to overwrite drifted objects.
                     enum:
                     - Always
                     - IfNotDrifted
                     type: string
                   whenToTakeOver:
                     default: Always
-                    description: What happens to objects that exist already and are not ours.
+                    description: How to handle existing objects that Windlass does not own.
                     enum:
                     - Always
                     - IfNoDiff
@@ -397,7 +397,7 @@ spec:
                     type: string
                 type: object
               reportBackStrategy:
-                description: Whether their status is mirrored to the hub.
+                description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
                     description: Where the mirrored status goes.
@@ -407,7 +407,7 @@ spec:
                     type: string
                   type:
                     default: Disabled
-                    description: Mirror, or not.
+                    description: Whether to mirror the status of placed objects to the hub.
                     enum:
                     - Disabled
                     - Mirror
@@ -419,10 +419,10 @@ spec:
                 - message: when reportBackStrategy.type is Mirror, a destination must be specified
                   rule: '!(self.type == ''Mirror'' && !has(self.destination))'
               workload:
-                description: The objects.
+                description: The objects to apply.
                 properties:
                   manifests:
-                    description: Whole objects; their order defines their ordinals.
+                    description: Complete objects. Their order defines their ordinals.
                     items:
                       type: object
                       x-kubernetes-embedded-resource: true
@@ -431,7 +431,7 @@ spec:
                 type: object
             type: object
           status:
-            description: Observed state. How a Work fares. Written by the agent alone.
+            description: Observed state. Only the agent writes the status of a Work.
             properties:
               conditions:
                 description: Applied, Available, DiffReported, StatusTrimmed.
@@ -478,15 +478,15 @@ spec:
                   type: object
                 type: array
               manifestConditions:
-                description: One per object.
+                description: One entry per object.
                 items:
-                  description: How one object fares.
+                  description: Status of one object.
                   properties:
                     backReportedStatus:
-                      description: The object's status, mirrored.
+                      description: Mirrored status of the object.
                       properties:
                         observationTime:
-                          description: When it was read.
+                          description: When the status was observed.
                           format: date-time
                           type: string
                         observedStatus:
@@ -545,15 +545,15 @@ spec:
                       description: How the member's object differs.
                       properties:
                         firstDiffedObservedTime:
-                          description: When it was first seen.
+                          description: When the difference was first seen.
                           format: date-time
                           type: string
                         observationTime:
-                          description: When it was last looked at.
+                          description: When the difference was last checked.
                           format: date-time
                           type: string
                         observedDiffs:
-                          description: What differs.
+                          description: Fields that differ.
                           items:
                             description: One differing field.
                             properties:
@@ -561,17 +561,17 @@ spec:
                                 description: JSON pointer of the field.
                                 type: string
                               valueInHub:
-                                description: The hub's value; absent when the hub has none.
+                                description: The hub's value. Unset when the hub has none.
                                 type: string
                               valueInMember:
-                                description: The member's value; absent when the member has none.
+                                description: The member's value. Unset when the member has none.
                                 type: string
                             required:
                             - path
                             type: object
                           type: array
                         observedInMemberClusterGeneration:
-                          description: Generation of the member's object; absent when it does not exist.
+                          description: Generation of the member's object. Unset when it does not exist.
                           format: int64
                           type: integer
                       required:
@@ -579,18 +579,18 @@ spec:
                       - observationTime
                       type: object
                     driftDetails:
-                      description: What somebody changed on the member.
+                      description: Changes made to the object on the member.
                       properties:
                         firstDriftedObservedTime:
-                          description: When it was first seen.
+                          description: When the drift was first seen.
                           format: date-time
                           type: string
                         observationTime:
-                          description: When it was last looked at.
+                          description: When the drift was last checked.
                           format: date-time
                           type: string
                         observedDrifts:
-                          description: What differs.
+                          description: Fields that differ.
                           items:
                             description: One differing field.
                             properties:
@@ -598,10 +598,10 @@ spec:
                                 description: JSON pointer of the field.
                                 type: string
                               valueInHub:
-                                description: The hub's value; absent when the hub has none.
+                                description: The hub's value. Unset when the hub has none.
                                 type: string
                               valueInMember:
-                                description: The member's value; absent when the member has none.
+                                description: The member's value. Unset when the member has none.
                                 type: string
                             required:
                             - path
@@ -617,7 +617,7 @@ spec:
                       - observedInMemberClusterGeneration
                       type: object
                     identifier:
-                      description: Which object.
+                      description: Identifies the object.
                       properties:
                         group:
                           description: API group.

@@ -51,8 +51,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Runtime is a server that talks to a provider of AI models: image, replicas, provider, and what its pods need.
-          The operator makes the objects for it, and says in the status how they stand.
+          Runtime is a server that connects to an AI model provider. It specifies the image, replicas, provider and pod
+          requirements. The operator creates the objects for it and reports their state in the status.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -66,28 +66,28 @@ spec:
             description: Desired state.
             properties:
               image:
-                description: What runs.
+                description: The container image to run.
                 properties:
                   digest:
-                    description: 'Digest, which no push changes: `sha256:` and 64 hexadecimal digits.'
+                    description: 'Image digest: `sha256:` and 64 hexadecimal digits. A push can''t change the image that a digest refers to.'
                     maxLength: 71
                     pattern: ^sha256:[0-9a-f]{64}$
                     type: string
                   pullPolicy:
-                    description: When an image is pulled.
+                    description: When to pull the image.
                     enum:
                     - Always
                     - IfNotPresent
                     - Never
                     type: string
                   repository:
-                    description: Where it is, without tag and digest, such as `registry.example.com/ai/gateway`.
+                    description: Image repository without tag or digest, such as `registry.example.com/ai/gateway`.
                     maxLength: 255
                     minLength: 1
                     pattern: ^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*(:[0-9]+)?/)?[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*$
                     type: string
                   tag:
-                    description: Tag.
+                    description: Image tag.
                     maxLength: 128
                     pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                     type: string
@@ -98,12 +98,14 @@ spec:
                 - message: image needs exactly one of tag and digest
                   rule: has(self.tag) != has(self.digest)
               imagePullSecrets:
-                description: Secrets in the namespace with which the image is pulled. Nothing is made or changed while one is missing.
+                description: |-
+                  Secrets in the same namespace for pulling the image. While one is missing, the operator creates and changes
+                  nothing.
                 items:
-                  description: Names a Secret of the Runtime's namespace.
+                  description: Names a Secret in the Runtime's namespace.
                   properties:
                     name:
-                      description: Its name.
+                      description: Name of the Secret.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -123,7 +125,7 @@ spec:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations. Those that the operator sets itself are refused.
+                    description: Pod annotations. Annotations that the operator sets are not allowed.
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -135,7 +137,7 @@ spec:
                     additionalProperties:
                       maxLength: 1024
                       type: string
-                    description: Labels. Those that the operator sets itself are refused.
+                    description: Pod labels. Labels that the operator sets are not allowed.
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -147,12 +149,12 @@ spec:
                       rule: '!(''app.kubernetes.io/name'' in self || ''app.kubernetes.io/instance'' in self || ''app.kubernetes.io/component'' in self || ''app.kubernetes.io/managed-by'' in self || ''pod-template-hash'' in self) && !self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
                 type: object
               provider:
-                description: Whom it talks to, and as whom.
+                description: The model provider and its credentials.
                 properties:
                   baseURL:
                     description: |-
-                      Where it is, `http://…` or `https://…`, without user name and password; absent means where the image
-                      looks for it.
+                      URL of the provider, `http://…` or `https://…`, without a user name or password. If unset, the image uses its
+                      default.
                     maxLength: 2048
                     minLength: 1
                     pattern: ^https?://[^/?#@ ]+([/?#][^ ]*)?$
@@ -162,11 +164,13 @@ spec:
                       rule: isURL(self) && url(self).getHostname() != ''
                   credentialsSecretRef:
                     description: |-
-                      Where the credentials are. The pod gets them as `RUNTIME_PROVIDER_CREDENTIALS`; the operator never reads
-                      them.
+                      Secret key that holds the credentials. The pod receives them as `RUNTIME_PROVIDER_CREDENTIALS`. The operator
+                      never reads them.
                     properties:
                       key:
-                        description: 'Key in it. Whether the Secret has it shows only when a pod starts: the operator does not look inside.'
+                        description: |-
+                          Key in the Secret. The operator does not read the Secret's data, so a missing key shows up only when a pod
+                          starts.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -182,26 +186,28 @@ spec:
                     - name
                     type: object
                   model:
-                    description: Which model is asked for unless a request says otherwise.
+                    description: Model to use if a request does not name one.
                     maxLength: 256
                     minLength: 1
                     type: string
                   secretRefs:
-                    description: Further values out of Secrets, each as an environment variable of the pod.
+                    description: Additional values from Secrets. The pod receives each as an environment variable.
                     items:
-                      description: A value in a Secret, and the environment variable that it becomes.
+                      description: Maps a value in a Secret to an environment variable.
                       properties:
                         env:
-                          description: Name of the variable. Those that begin with `RUNTIME_` are the operator's.
+                          description: Name of the variable. The prefix `RUNTIME_` is reserved for the operator.
                           maxLength: 128
                           minLength: 1
                           pattern: ^[A-Za-z_][A-Za-z0-9_]*$
                           type: string
                           x-kubernetes-validations:
-                          - message: env must not begin with RUNTIME_, which is the operator's
+                          - message: env must not begin with RUNTIME_, which is reserved for the operator
                             rule: '!self.startsWith(''RUNTIME_'')'
                         key:
-                          description: Key in it; as that of credentialsSecretRef.
+                          description: |-
+                            Key in the Secret. The operator does not read the Secret's data, so a missing key shows up only when a pod
+                            starts.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[-._a-zA-Z0-9]+$
@@ -223,7 +229,7 @@ spec:
                     - env
                     x-kubernetes-list-type: map
                   type:
-                    description: What it speaks.
+                    description: Type of the provider's API.
                     enum:
                     - openai
                     - ollama
@@ -233,13 +239,13 @@ spec:
                 - type
                 type: object
               replicas:
-                description: How many pods; absent means 1. With 0 nothing runs, and that counts as ready.
+                description: Number of pods. Defaults to 1. A Runtime with 0 replicas runs nothing and counts as ready.
                 format: int32
                 maximum: 1000
                 minimum: 0
                 type: integer
               resources:
-                description: What each pod needs and may use.
+                description: Resource requests and limits of each pod.
                 properties:
                   limits:
                     additionalProperties:
@@ -250,7 +256,7 @@ spec:
                       minimum: 0
                       pattern: ^(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+?[0-9]{1,3}|-[0-9])))?$
                       x-kubernetes-int-or-string: true
-                    description: What it may use at most, by resource.
+                    description: Maximum amount of each resource that a pod may use.
                     maxProperties: 16
                     type: object
                   requests:
@@ -262,7 +268,7 @@ spec:
                       minimum: 0
                       pattern: ^(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+?[0-9]{1,3}|-[0-9])))?$
                       x-kubernetes-int-or-string: true
-                    description: What it needs, by resource.
+                    description: Amount of each resource that a pod requires.
                     maxProperties: 16
                     type: object
                 type: object
@@ -273,7 +279,7 @@ spec:
                 description: Which nodes the pods may run on.
                 properties:
                   affinity:
-                    description: Affinity to nodes and pods, as in a pod.
+                    description: Node and pod affinity, as in a pod spec.
                     properties:
                       nodeAffinity:
                         description: Describes node affinity scheduling rules for the pod.
@@ -918,9 +924,9 @@ spec:
                     - message: 'nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, ''-'', ''_'' and ''.'''
                       rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue() && size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())
                   tolerations:
-                    description: Taints that do not keep the pods away.
+                    description: Taints that the pods tolerate.
                     items:
-                      description: A taint that does not keep a pod away.
+                      description: Allows a pod on nodes that have a matching taint.
                       properties:
                         effect:
                           description: Effect of a taint.
@@ -930,20 +936,20 @@ spec:
                           - NoExecute
                           type: string
                         key:
-                          description: Key of the taint; absent with `Exists` means every taint.
+                          description: Key of the taint. If unset, operator `Exists` matches every taint.
                           maxLength: 317
                           type: string
                           x-kubernetes-validations:
                           - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
                             rule: self == '' || !format.qualifiedName().validate(self).hasValue()
                         operator:
-                          description: Comparison of a [`Toleration`].
+                          description: How a toleration matches a taint.
                           enum:
                           - Equal
                           - Exists
                           type: string
                         tolerationSeconds:
-                          description: How long a pod stays on a node that gets the taint, in seconds; absent means for ever.
+                          description: Seconds that a pod stays on a node after the node gets the taint. If unset, the pod stays forever.
                           format: int64
                           type: integer
                         value:
@@ -953,7 +959,7 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'toleration: with operator Exists there is no value, without it there is a key'
+                      - message: 'toleration: value must be empty when operator is Exists; other operators require a key'
                         rule: 'has(self.operator) && self.operator == ''Exists'' ? !has(self.value) || self.value == '''' : has(self.key) && self.key != '''''
                       - message: 'toleration: tolerationSeconds needs the effect NoExecute'
                         rule: '!has(self.tolerationSeconds) || has(self.effect) && self.effect == ''NoExecute'''
@@ -961,10 +967,10 @@ spec:
                     type: array
                 type: object
               service:
-                description: How it is reached.
+                description: The Service that exposes the Runtime.
                 properties:
                   port:
-                    description: Its port; absent means 9000. The pods listen on 9000 always.
+                    description: Port of the Service. Defaults to 9000. The pods always listen on 9000.
                     format: int32
                     maximum: 65535
                     minimum: 1
@@ -978,22 +984,24 @@ spec:
                     type: string
                 type: object
               timeouts:
-                description: How long things may take.
+                description: Timeouts of the server.
                 properties:
                   providerRequestSeconds:
-                    description: An answer of the provider.
+                    description: Seconds to wait for a response from the provider.
                     format: int32
                     maximum: 3600
                     minimum: 1
                     type: integer
                   shutdownDrainSeconds:
-                    description: The requests under way when a pod ends; absent means 30. The pod is given 6 s more than that.
+                    description: |-
+                      Seconds to wait for in-flight requests when a pod terminates. Defaults to 30. The pod's grace period is 6
+                      seconds longer.
                     format: int32
                     maximum: 3600
                     minimum: 1
                     type: integer
                   streamIdleSeconds:
-                    description: The time between two parts of an answer that streams.
+                    description: Seconds to wait between two parts of a streaming response.
                     format: int32
                     maximum: 3600
                     minimum: 1
@@ -1006,16 +1014,16 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Observed state. How a Runtime stands. Written by the operator alone.
+            description: Observed state. Only the operator writes the status of a Runtime.
             properties:
               availableReplicas:
-                description: How many pods are available, of whichever version.
+                description: Number of available pods of any version.
                 format: int32
                 type: integer
               conditions:
                 description: |-
-                  ConfigurationValid, Progressing, Available, Ready and Degraded, and at most one of Reconciling and Stalled;
-                  those two are absent when they do not apply.
+                  ConfigurationValid, Progressing, Available, Ready, Degraded, and at most one of Reconciling and Stalled. The
+                  last two are absent when they do not apply.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1062,21 +1070,21 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               currentImage:
-                description: Image that the Deployment asks for; absent while there is none.
+                description: Image that the Deployment specifies. Unset if there is no Deployment.
                 type: string
               desiredReplicas:
-                description: 'How many pods there are to be: spec.replicas, or 1.'
+                description: 'Desired number of pods: spec.replicas, or 1 if that is unset.'
                 format: int32
                 type: integer
               endpoint:
-                description: Where it is reached from inside the cluster; absent while there is no Service.
+                description: Address of the Runtime inside the cluster. Unset if there is no Service.
                 type: string
               observedGeneration:
-                description: Generation that the status is about.
+                description: Generation that this status describes.
                 format: int64
                 type: integer
               readyReplicas:
-                description: How many pods are ready, of whichever version.
+                description: Number of ready pods of any version.
                 format: int32
                 type: integer
             type: object
@@ -1084,7 +1092,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'metadata.name must be the name of a Service: at most 63 lower-case letters, digits and ''-'', and a letter first'
+        - message: 'metadata.name must be the name of a Service: at most 63 lower-case letters, digits and ''-'', starting with a letter'
           rule: size(self.metadata.name) < 64 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
     served: true
     storage: true
