@@ -67,7 +67,7 @@ impl Members {
             self.world.triggers.overdue(name, &self.world.bindings);
         }
         if ends_silence(before, now) {
-            tracing::debug!(cluster = name, "heard of again after a silence");
+            tracing::debug!(cluster = name, "the cluster reports again after a silence");
             self.world.triggers.silence_ended(&self.world.placements);
         }
     }

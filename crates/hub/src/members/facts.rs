@@ -13,7 +13,23 @@ use super::{Connection, Members, pull};
 /// With up to this many clusters, each heartbeat is written every 60 s; with more, less often.
 const FLEET_SHARE: u64 = 500;
 
+/// Minimum time until the hub checks again whether the Nodes and Pods of a cluster are listed.
+const LIST_RECHECK: Duration = Duration::from_millis(500);
+
 impl Connection {
+    /// When to check again for the first lists of Nodes and Pods. A list that is empty or fails triggers nothing. The
+    /// wait doubles with each check.
+    pub(super) fn recheck(&self, facts: &Facts) -> Option<Duration> {
+        let is_listing =
+            facts.healthy == Some(true) && matches!(facts.collection, Collection::Pending);
+        let since = self.state.lock().known_since.moment.instant;
+        is_listing.then(|| {
+            clock::monotonic()
+                .saturating_duration_since(since)
+                .max(LIST_RECHECK)
+        })
+    }
+
     /// Why nodes or pods can't be listed, if somebody must act.
     fn refusal(&self) -> Option<String> {
         let failures = [

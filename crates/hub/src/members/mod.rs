@@ -296,7 +296,8 @@ impl Members {
         } else {
             skipped(Skipped::Cluster);
         }
-        Ok(Next::After(clock::jitter(every, 0.1)))
+        let recheck = connection.and_then(|connection| connection.recheck(&facts));
+        Ok(Next::After(clock::jitter(every, 0.1)).sooner(recheck))
     }
 
     /// While another process is the leader: connects to the cluster and probes it, so that this process is ready to

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::conditions::{EvictionCondition, Status};
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
@@ -43,19 +44,22 @@ impl Actor {
             all: open,
             evicted: known.iter().filter_map(took).collect(),
             budget: self.world.evictions.budgets.get(&key),
-            is_budget_current: false,
         };
         None
     }
 
     /// Carries out the evictions of a plan. A verdict that can't be undone is checked first against the current
-    /// bindings, because a cluster may have failed during the writes before.
+    /// bindings and budget: a cluster may have failed during the writes before, and the watch may report an eviction
+    /// before a budget that was created first.
     pub(super) async fn write_evictions(
         &self,
         picture: &mut Picture,
         plan: &mut PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
         if evictions::is_final(&plan.evictions) {
+            let budget = self.writer.get::<Budget>(None, &picture.key().name).await?;
+            picture.evictions.budget = budget.map(Arc::new);
+            picture.now = clock::now();
             self.refresh(picture);
             if let Some(wait) = self.evictions_wait(picture) {
                 return Ok(Some(wait));

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_api::ObjectKey;
-use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
@@ -87,6 +86,7 @@ impl Actor {
             timers: status_wait.into_iter().chain(evictions_wait).collect(),
             failure: None,
             aborted: None,
+            content_error: None,
             is_rejected: false,
         }
     }
@@ -112,10 +112,9 @@ impl Actor {
                 let content = ObjectKey::namespaced(&key.namespace, name);
                 let content = self.contents.get(&content).await;
                 let content = content.unwrap_or_else(|error| {
-                    // While nothing can be decided, the status still reports why.
-                    state.picture.status_waits |= state.picture.unselected.is_none();
-                    state.timers.push(CONTENT_RETRY);
                     tracing::debug!(%error, "can't read a snapshot that the status shows");
+                    state.timers.push(CONTENT_RETRY);
+                    state.content_error = Some(error);
                     None
                 });
                 state.picture.contents.insert(name.clone(), content);
@@ -131,16 +130,6 @@ impl Actor {
                 });
                 state.picture.is_current = Some(is_current);
             }
-            Missing::Budget => match self.writer.get::<Budget>(None, &key.name).await {
-                Ok(budget) => {
-                    state.picture.evictions.budget = budget.map(Arc::new);
-                    state.picture.evictions.is_budget_current = true;
-                }
-                Err(error) => {
-                    state.picture.evictions = Default::default();
-                    state.fail("can't read a disruption budget", error);
-                }
-            },
         }
     }
 

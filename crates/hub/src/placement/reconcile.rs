@@ -118,7 +118,11 @@ impl Actor {
         }
     }
 
-    async fn try_decisions(&self, state: &State, plan: &PlacementPlan) -> Result<(), FailedWrite> {
+    async fn try_decisions(
+        &self,
+        state: &mut State,
+        plan: &PlacementPlan,
+    ) -> Result<(), FailedWrite> {
         let key = state.picture.key();
         if state.picture.unselected.is_none() {
             // A rejected snapshot is not sent again.
@@ -133,6 +137,7 @@ impl Actor {
         for step in &plan.runs.steps {
             let name = step.run.name_any();
             if let Err(error) = self.write_run(&step.run, &step.plan).await {
+                self.refresh_runs(&mut state.picture);
                 self.hold_successor(state, step, &error).await;
                 return Err(FailedWrite::Run(name, error));
             }
@@ -241,7 +246,12 @@ impl Actor {
             return Ok(None);
         };
         let placement = Arc::clone(&state.picture.placement);
-        let why = match self.write_status(&placement, status).await {
+        let written = match state.content_error.take() {
+            // A status that reports why nothing is decided is written even without the content.
+            Some(error) if state.picture.unselected.is_none() => Err(error),
+            _ => self.write_status(&placement, status).await,
+        };
+        let why = match written {
             Err(ApiError::Rejected(why)) if state.picture.unselected.is_none() => why,
             other => return other,
         };

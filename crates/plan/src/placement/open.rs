@@ -35,6 +35,4 @@ pub struct OpenEvictions {
     pub evicted: BTreeSet<String>,
     /// The disruption budget of the placement.
     pub budget: Option<Arc<Budget>>,
-    /// Whether the API server has just returned this budget. A cache may miss a budget that is older than an eviction.
-    pub is_budget_current: bool,
 }

@@ -51,8 +51,6 @@ pub fn plan(picture: &Picture) -> PlacementPlan {
     let content = draft.as_ref().and_then(|draft| draft.missing.clone());
     plan.missing = if plan.runs.needs_current {
         Some(Missing::Current)
-    } else if evictions::is_final(&plan.evictions) && !picture.evictions.is_budget_current {
-        Some(Missing::Budget)
     } else {
         content.map(Missing::Content)
     };

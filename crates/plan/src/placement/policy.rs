@@ -27,8 +27,7 @@ pub struct PolicyPlan {
     pub expired: Vec<Arc<PolicySnapshot>>,
     /// Name of the latest snapshot after these writes.
     pub latest: String,
-    /// Its status with the scheduler's decisions, for people and other tools; none if nothing was decided. The hub does
-    /// not read the decisions back.
+    /// Its status with the scheduler's decisions; none if nothing was decided.
     pub status: Option<PolicySnapshotStatus>,
 }
 

@@ -30,7 +30,7 @@ pub struct PlacementPlan {
     pub status: Option<PlacementStatus>,
     /// Evictions.
     pub evictions: EvictionPlan,
-    /// A fact that is missing in the picture. The plan is valid only if this is none.
+    /// A fact that is missing in the picture. The hub writes a plan only if this is none.
     pub missing: Option<Missing>,
 }
 
@@ -41,8 +41,6 @@ pub enum Missing {
     Content(String),
     /// Whether the selection is up to date, for [`Picture::is_current`].
     Current,
-    /// The disruption budget on the API server, for [`Picture::evictions`].
-    Budget,
 }
 
 impl PlacementPlan {
