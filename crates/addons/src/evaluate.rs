@@ -6,7 +6,7 @@
 //! | Stalled | the spec can't work | True, its fault |
 //! | | the internal repository is stalled | True, its reason |
 //! | | no attempt now, not suspended, and it stood for this spec | as it was |
-//! | | a reading that somebody has to mend | True, its fault |
+//! | | a reading that somebody has to fix | True, its fault |
 //! | | five failures in a row | True, `RetriesExceeded` |
 //! | | else | absent |
 //! | Ready | credentials can't be used | False, `AuxiliaryResourcesFailed` |

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// What somebody has to mend: trying again does not help by itself. It is tried again all the same, at the
+/// What somebody has to fix: trying again does not help by itself. It is tried again all the same, at the
 /// longest distance, so that it recovers without a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -42,7 +42,7 @@ impl Fault {
 /// back and what to do, and never holds a credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// Somebody has to mend something.
+    /// Somebody has to fix something.
     #[error("{message}")]
     Terminal {
         /// What.
@@ -109,7 +109,7 @@ impl Failure {
         matches!(self, Self::Mismatch(_))
     }
 
-    /// What it is, if somebody has to mend something.
+    /// What it is, if somebody has to fix something.
     #[must_use]
     pub fn fault(&self) -> Option<Fault> {
         match self {

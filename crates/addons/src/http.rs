@@ -152,7 +152,7 @@ impl Http {
     ///
     /// # Errors
     ///
-    /// The last failure. If that is only that the time was up, the one before it is told too.
+    /// The last failure. If that is only that the time was up, the one before it is reported too.
     pub async fn retrying<T, F, O>(&self, mut attempt: F) -> Result<T, Failure>
     where
         F: FnMut() -> O,

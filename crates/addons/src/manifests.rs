@@ -17,8 +17,8 @@
 //! many, so a kind lives in a namespace or not by the first of these that knows: the kinds that every cluster
 //! has; the CRDs of this render; the caller (the hub's discovery). Of a kind that none knows it is assumed
 //! that it lives in a namespace, as most do: a chart's `Certificate` is placed although cert-manager's CRDs
-//! are on the members only. Such kinds are told ([`Content::assumed`]); where that is wrong (a
-//! `ClusterIssuer`), the member says so, and the CRD on the hub mends it. A namespaced object without
+//! are on the members only. Such kinds are reported ([`Content::assumed`]); where that is wrong (a
+//! `ClusterIssuer`), the member says so, and the CRD on the hub fixes it. A namespaced object without
 //! namespace gets the release's; a namespace of a cluster-scoped one is dropped, as Helm does.
 
 use std::cell::Cell;

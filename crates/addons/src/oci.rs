@@ -2,7 +2,7 @@
 //!
 //! A client of our own on [`crate::http`]: the crate `oci-client` (0.18) builds its HTTP client itself, so
 //! that neither our rules for redirects and client certificates nor a bound on a body apply; it sends
-//! credentials to whichever realm it is told, drops `Retry-After`, and does not follow `Link`.
+//! credentials to whichever realm the server names, drops `Retry-After`, and does not follow `Link`.
 //!
 //! **What is read.** The one chart that the url names, or each of `charts` below it. A chart that is missing
 //! ends the reading with SourceNotFound, which names the first missing one of the list: what was known of

@@ -2,7 +2,7 @@
 //!
 //! | what happened | Rendered | Ready | abnormal |
 //! |---|---|---|---|
-//! | somebody has to mend something | False, the reason | False, the same | Stalled |
+//! | somebody has to fix something | False, the reason | False, the same | Stalled |
 //! | it waits for a repository or chart | Unknown, the reason | False, the same | Reconciling |
 //! | it failed for a reason that may pass | False, the reason | False, the same | Reconciling |
 //! | rendered, and the placement can't work, or can't be made | True | False, `PlacementFailed`, or the reason | Stalled |
@@ -34,7 +34,7 @@ pub use self::clock::{Terms, again};
 pub const RENDERED: &str = "Rendered";
 /// The first distance between two attempts.
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
-/// The longest one: nobody tells when what an attempt failed for is mended.
+/// The longest one: no event reports that the cause of a failure is fixed.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
 /// The longest retry delay that a server may ask for.
 const MAX_RETRY_AFTER: SignedDuration = SignedDuration::from_mins(10);
@@ -42,7 +42,7 @@ const MAX_RETRY_AFTER: SignedDuration = SignedDuration::from_mins(10);
 /// What a pass came to.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
-    /// Somebody has to mend something: a change of the Addon, its repository or its placement is waited for.
+    /// Somebody has to fix something: a change of the Addon, its repository or its placement is waited for.
     Refused(Why),
     /// Something that is not there yet is waited for.
     Waits(Why),
@@ -85,7 +85,7 @@ pub enum Placed {
     Failed(String),
     /// There is no placement yet.
     Waits(Why),
-    /// It can't be made, or must not be touched: somebody has to mend something.
+    /// It can't be made, or must not be touched: somebody has to fix something.
     Refused(Why),
 }
 
@@ -99,7 +99,7 @@ pub struct Inputs<'a> {
     /// From −1 to 1.
     pub jitter: f64,
     /// The status with what this pass has found out about versions and renders; the conditions, counts and
-    /// times in it are still those of before.
+    /// times in it are still the earlier ones.
     pub known: &'a AddonStatus,
     /// What the pass came to.
     pub outcome: &'a Outcome,

@@ -42,7 +42,7 @@ pub fn choose<'a>(
 ) -> Result<&'a ChartVersion, ChoiceError> {
     let Some(asked) = asked.map(str::trim).filter(|text| !text.is_empty()) else {
         let newest = latest(versions).ok_or(ChoiceError::NoVersion)?;
-        // As Helm: whoever wants a prerelease has to say so.
+        // As in Helm, a range includes prereleases only if it names one.
         return match Loose::parse(&newest.version) {
             Some(version) if version.is_prerelease() => {
                 Err(ChoiceError::OnlyPrereleases(newest.version.clone()))

@@ -59,7 +59,7 @@ impl RenderFault {
         all.any(|fault| fault.reason() == reason)
     }
 
-    /// Whether somebody has to mend something. The others may pass by themselves: a machine that is busy
+    /// Whether somebody has to fix something. The others may pass by themselves: a machine that is busy
     /// reaches limits that it would not reach at another time.
     #[must_use]
     pub const fn is_terminal(self) -> bool {

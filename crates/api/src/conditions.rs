@@ -333,7 +333,7 @@ words! {
         Started = "Started",
         /// Cluster (extension): the run passes it over.
         Skipped = "Skipped",
-        /// Cluster (extension): what the run brings gets there, and is told of; recorded only of a cluster
+        /// Cluster (extension): the run's version gets there, and is reported; recorded only of a cluster
         /// under way where once it was not so.
         InReach = "InReach",
         /// Run (extension): another run has taken over.

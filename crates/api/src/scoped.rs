@@ -2,7 +2,7 @@
 //! and as kinds that live in a namespace, and differ in nothing else.
 //!
 //! An object's scope follows from its namespace: with one it is of the namespaced kind, without of the
-//! cluster-scoped one. So whoever works on them needs to know of one type only.
+//! cluster-scoped one. So code that uses them needs only one type.
 
 use std::borrow::Cow;
 

@@ -111,7 +111,7 @@ mod tests {
             }
         });
 
-        // The address in use is only known to whoever chose it; a free port is found by asking for one.
+        // The address in use is only known to the caller that chose it; a free port is found by asking for one.
         let address = TcpListener::bind("127.0.0.1:0")
             .await
             .unwrap()

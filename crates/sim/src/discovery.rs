@@ -176,7 +176,7 @@ fn aggregated(kinds: &Kinds, core: bool) -> Value {
         "items": items.collect::<Vec<_>>() })
 }
 
-/// Of a kind of a definition, group and version are told; of a built-in one they are those above.
+/// Of a kind of a definition, group and version are reported; of a built-in one they are those above.
 fn response_kind(kind: &Kind, version: &Version, sub: Option<&Subresource>) -> Value {
     let name = sub.map_or(&kind.kind, |sub| &sub.kind);
     match sub.and_then(|sub| sub.at.as_ref()) {

@@ -21,7 +21,7 @@ impl Kinds {
         }
     }
 
-    /// What is told of all kinds at once, made when it is asked for first.
+    /// The discovery of all kinds, made when it is asked for first.
     pub(crate) fn told(&self, core: bool, make: impl FnOnce() -> String) -> String {
         let [others, own] = &self.told;
         let told = if core { own } else { others };

@@ -281,7 +281,7 @@ impl Server {
             Err(refusal) => refusal.code,
         };
         self.shared.state().served.count(&parts, code);
-        // Whoever wrote has given the controllers something to do.
+        // The write has given the controllers something to do.
         if parts.method != http::Method::GET {
             self.shared.wake.notify_one();
         }

@@ -18,7 +18,7 @@ use crate::shared::Shared;
 use crate::state::{At, State};
 use crate::store::{Event, Stored};
 
-/// How often a client is told how far it is when nothing happens.
+/// How often a client gets a bookmark when nothing happens.
 const BOOKMARK: Duration = Duration::from_secs(60);
 /// How long a watch lasts when nobody says otherwise.
 const LONGEST: u64 = 1800;

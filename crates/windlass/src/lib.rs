@@ -126,7 +126,7 @@ pub fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    // What has panicked is told by the panic itself; blocking work is not waited for then, either.
+    // A panic prints its own message; blocking work is not waited for then, either.
     let result = std::panic::catch_unwind(AssertUnwindSafe(|| runtime.block_on(cli.command.run())))
         .unwrap_or_else(|_| std::process::exit(clock::PANICKED));
     // Not dropped: that would wait for name look-ups that hang.

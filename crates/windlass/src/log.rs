@@ -15,7 +15,7 @@ use windlass_cluster::clock;
 
 use crate::cli::Failure;
 
-/// Libraries that carry requests. That a cluster can't be reached is told by its conditions, events and
+/// Libraries that carry requests. That a cluster can't be reached is reported by its conditions, events and
 /// metrics, once; kube's client would say it at ERROR for each attempt.
 const CARRIERS: [&str; 6] = [
     "kube_client=off",

@@ -1,4 +1,4 @@
-//! What may be placed: the same flags for whoever decides and for whoever asks what would be decided.
+//! What may be placed: the same flags for the hub and for the preview.
 
 use windlass_hub::{ApiFilter, Confinement};
 

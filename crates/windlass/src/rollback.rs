@@ -389,7 +389,7 @@ mod tests {
         let rows: [Row; 10] = [
             (None, &[1, 2, 3], &[3], &[1, 2, 3], Ok(2)),
             (None, &[1, 3, 5], &[5], &[3, 5], Ok(3)),
-            // 4 was applied and mended before any run: nobody wants it back.
+            // 4 was applied and fixed before any run: nobody wants it back.
             (None, &[3, 4, 5], &[5], &[3, 5], Ok(3)),
             // A rollout that is half done goes back to where it came from.
             (None, &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),

@@ -249,7 +249,7 @@ fn hint(namespace: &str) -> &'static str {
     }
 }
 
-/// What failed, and why; who has rights in a namespace only is told how to use them.
+/// What failed, and why; a user with rights in only one namespace gets a hint.
 fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
     let why = api_failure(doing, error);
     match error {

@@ -51,7 +51,7 @@ struct Access {
     /// Outer none: not decided yet.
     authorization: Option<Option<HeaderValue>>,
     until: Option<Instant>,
-    /// Grows with each change, so that of many requests that are refused at once one mends it for all.
+    /// Grows with each change, so that of many requests that are refused at once one fixes it for all.
     round: u32,
     /// Why the credentials were refused.
     refused: Option<String>,

@@ -62,7 +62,7 @@ pub(super) async fn run(
     };
     let work = async {
         let (stdout, stderr) = tokio::try_join!(all(out, limits.output), end(err))?;
-        // Whoever closes both is at its end; what it has left behind goes, too.
+        // A process that closes both has ended. The processes that it leaves behind are ended, too.
         drop(group);
         let status = child.wait().await.map_err(Stopped::Failed)?;
         Ok(Ended {

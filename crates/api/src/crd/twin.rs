@@ -35,7 +35,7 @@ impl Twin {
         version["schema"]["openAPIV3Schema"]["properties"]["spec"]["description"] =
             json!(self.about);
         // Columns show conditions, whose types begin with the kind. Not every kind has any, and none may come to be
-        // null: the server drops that, and whoever applies the CRD again sees a difference.
+        // null: the server drops that, and the next apply of the CRD shows a difference.
         let columns = version.get_mut("additionalPrinterColumns");
         for column in columns.and_then(Value::as_array_mut).into_iter().flatten() {
             if let Some(path) = column["jsonPath"].as_str() {

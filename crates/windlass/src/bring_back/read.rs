@@ -92,7 +92,7 @@ fn object_of(
     let changed =
         "was changed by somebody else after the hub applied it: apply its manifest on the hub";
     let manifest = manifest_of(live).ok_or(changed)?;
-    // The server gives every Namespace a finalizer in its spec, whoever applies what.
+    // The server gives every Namespace a finalizer in its spec, whatever is applied.
     let is_exact = id_of(entry).kind == "Namespace"
         || entry
             .digest

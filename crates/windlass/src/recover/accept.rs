@@ -289,7 +289,7 @@ async fn on_cluster(members: &Members, kept: &Kept) -> Result<Vec<Object>, Vec<S
 }
 
 /// Waits until the hub knows what the clusters have. It finds that out by itself where it would deliver just that;
-/// where the same objects are to be applied in another way, it is told.
+/// where the same objects are to be applied in another way, it is reported.
 pub async fn settle(
     hub: &Writer,
     placement: &ObjectKey,

@@ -1,4 +1,4 @@
-//! What is told of a run, to people and programs alike, from its status alone.
+//! The summary of a run, for people and programs, from its status alone.
 
 use jiff::Timestamp;
 use serde::Serialize;

@@ -93,7 +93,7 @@ async fn until_ended(
     follow::on_screen(changes, screen, draw).await
 }
 
-/// What a run that has ended means for whoever waited for it.
+/// What a run that has ended means for the user who waited for it.
 fn verdict(view: &View) -> Result<(), Failure> {
     if view.state == Phase::Succeeded {
         return Ok(());

@@ -123,7 +123,7 @@ pub fn pretty(view: &impl Serialize) -> Result<String, Failure> {
     Ok(serde_json::to_string_pretty(view)? + "\n")
 }
 
-/// Whether a placement's latest index is available, or reported on, on every cluster, and that is told of
+/// Whether a placement's latest index is available, or reported on, on every cluster, and that is reported of
 /// the placement as it is now.
 pub fn is_complete(placement: &Placement) -> bool {
     let Some(status) = &placement.status else {
