@@ -197,7 +197,8 @@ async fn own_statuses_of_other_kinds_trigger_nothing() {
     only_others_trigger(Triggers::run, |new| new.status.as_ref(), &run);
     let eviction = of(json!({"placementName": "a", "clusterName": "east"}));
     only_others_trigger(Triggers::eviction, |new| new.status.as_ref(), &eviction);
-    let addon = of(json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n"}));
+    let addon =
+        of(json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n", "placement": {}}));
     only_others_trigger(Triggers::addon, |new| new.status.as_ref(), &addon);
     let addons = Cache::detached("add-ons", Default::default());
     let repository = of(json!({"url": "https://127.0.0.1"}));

@@ -11,6 +11,7 @@ use crate::placement::picture::{Picture, Writes};
 use crate::placement::plan::{Missing, PlacementPlan, plan};
 use crate::placement::runs::is_initialized_by;
 use crate::selection::error::SelectError;
+use crate::snapshots::{Groups, meta_of};
 
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 
@@ -94,6 +95,13 @@ fn the_status_counts_new_bindings_unless_their_writes_fail() {
     assert_eq!(first.bindings.create.len(), 1);
     picture.writes = Writes::Failed;
     assert_ne!(plan(&picture).status, first.status);
+    // After all writes, the next reconcile finds the same status.
+    let snapshots = first.snapshots.unwrap().create.into_iter();
+    let snapshots: Vec<_> = snapshots
+        .map(|new| Arc::new(meta_of(new.metadata)))
+        .collect();
+    picture.groups = Groups::of(&snapshots);
+    picture.policies.extend(first.policy.create.map(Arc::new));
     picture.bindings = first.bindings.after(&[], NOW);
     assert_eq!(plan(&picture).status, first.status);
 }
