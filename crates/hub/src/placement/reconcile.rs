@@ -22,6 +22,8 @@ use windlass_cluster::clock::{self};
 use windlass_plan::placement::bindings;
 use windlass_plan::placement::picture::Writes;
 use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::placement::runs::RunStep;
+use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, until};
 use super::debounce::Debounce;
@@ -93,13 +95,21 @@ impl Actor {
 
     /// Decides, and writes everything that must be written before bindings change.
     async fn write_decisions(&self, state: &mut State) -> PlacementPlan {
+        let mut is_first = true;
         loop {
             let plan = self.plan(state).await;
-            let Err(failed) = self.try_decisions(state, &plan).await else {
+            let written = self.try_decisions(state, &plan).await;
+            // New runs take their first step at once, which saves a status of the placement.
+            let is_new = |step: &RunStep| !is_initialized(&step.run);
+            let has_started = std::mem::take(&mut is_first)
+                && plan.runs.continues
+                && plan.runs.steps.iter().all(is_new);
+            if written.is_ok() && !has_started {
                 return plan;
-            };
+            }
             self.refresh(&mut state.picture);
             self.refresh_runs(&mut state.picture);
+            let Err(failed) = written else { continue };
             match failed {
                 FailedWrite::Snapshot(why) => {
                     if let Err(error) = self.keep_snapshot(state, why).await {
