@@ -46,6 +46,10 @@ pub struct Queue<T> {
     shared: Arc<Shared<T>>,
 }
 
+// parking_lot's locks lack these marks, which are a part of the public API.
+impl<T> std::panic::UnwindSafe for Queue<T> {}
+impl<T> std::panic::RefUnwindSafe for Queue<T> {}
+
 struct Shared<T> {
     state: Mutex<State<T>>,
     wake: Notify,

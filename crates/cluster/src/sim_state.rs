@@ -82,6 +82,10 @@ pub(crate) fn random() -> Option<u64> {
 #[derive(Clone, Debug, Default)]
 pub struct Process(Arc<Mutex<Vec<AbortHandle>>>);
 
+// parking_lot's locks lack these marks, which are a part of the public API.
+impl std::panic::UnwindSafe for Process {}
+impl std::panic::RefUnwindSafe for Process {}
+
 impl Process {
     /// Makes a task and everything that it spawns a part of this process.
     pub(crate) fn own<F: Future>(&self, task: F) -> impl Future<Output = F::Output> + use<F> {

@@ -2,7 +2,6 @@
 //! result, and reports.
 
 use std::time::Duration;
-use windlass_render::revision::Kept;
 
 use kube::ResourceExt;
 use windlass_api::conditions::ManifestReason;
@@ -12,6 +11,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::Availability;
 use windlass_render::parent::{Parent, Rival, whose};
+pub use windlass_render::revision::Kept;
 use windlass_render::revision::{Known, Standing, judge, text_of};
 use windlass_status::defaults::EffectiveApply;
 

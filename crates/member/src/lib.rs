@@ -69,4 +69,4 @@ pub use windlass_api::quantity;
 pub use windlass_api::work::RemovalMode;
 pub use windlass_render::parent::{Parent, Rival, unique};
 pub use windlass_render::report::ManifestOutcome;
-pub use windlass_render::{availability, manifest};
+pub use windlass_render::{availability, manifest, revision};

@@ -24,6 +24,10 @@ pub struct Memory {
     state: Mutex<State>,
 }
 
+// parking_lot's locks lack these marks, which are a part of the public API.
+impl std::panic::UnwindSafe for Memory {}
+impl std::panic::RefUnwindSafe for Memory {}
+
 #[derive(Default)]
 struct State {
     clean: HashMap<ManifestId, (String, String)>,

@@ -64,6 +64,10 @@ pub struct Server {
     pub(crate) shared: Arc<Shared>,
 }
 
+// parking_lot's locks lack these marks, which are a part of the public API.
+impl std::panic::UnwindSafe for Server {}
+impl std::panic::RefUnwindSafe for Server {}
+
 /// A node of a cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {

@@ -67,6 +67,10 @@ pub struct Lead {
     _own: Option<watch::Sender<Leadership>>,
 }
 
+// The client lacks these marks, which are a part of the public API.
+impl std::panic::UnwindSafe for Lead {}
+impl std::panic::RefUnwindSafe for Lead {}
+
 impl Lead {
     /// Takes part in the election for a lease after `ready` is done. Without `timing` there is no election, and this
     /// process is the leader. The name of the lease is `field_manager`, which is also used to write it. Exposes the
