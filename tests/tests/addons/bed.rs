@@ -14,6 +14,8 @@ pub struct Bed {
     pub fleet: Fleet,
     pub helm: Helm,
     pub web: Web,
+    /// The environment of the next hub. It has a short render limit for as long as the endless chart needs one.
+    pub hub_env: &'static [(&'static str, &'static str)],
 }
 
 impl Bed {
@@ -24,11 +26,17 @@ impl Bed {
         let (helm, web) = (Helm::new("addons"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));
-        start(&mut fleet);
+        let hub_env = &[("WINDLASS_RENDER_SECONDS", "3")];
+        start(&mut fleet, hub_env);
         for member in MEMBERS {
             fleet.join(member);
         }
-        let bed = Self { fleet, helm, web };
+        let bed = Self {
+            fleet,
+            helm,
+            web,
+            hub_env,
+        };
         super::versions::publish(&bed, "1.0.0", "one");
         super::demo::publish(&bed);
         super::trouble::publish(&bed);
@@ -164,7 +172,7 @@ spec: {{url: '{}/charts'}}
 
     pub fn restart(&mut self) {
         self.fleet.kill_hub();
-        start(&mut self.fleet);
+        start(&mut self.fleet, self.hub_env);
     }
 }
 
@@ -183,15 +191,15 @@ impl Drop for Bed {
     }
 }
 
-fn start(fleet: &mut Fleet) {
-    start_with(fleet, &Helm::binary().to_string_lossy());
+fn start(fleet: &mut Fleet, env: &[(&str, &str)]) {
+    start_with(fleet, &Helm::binary().to_string_lossy(), env);
 }
 
 /// Starts a hub with that Helm.
-pub fn start_with(fleet: &mut Fleet, helm: &str) {
+pub fn start_with(fleet: &mut Fleet, helm: &str, env: &[(&str, &str)]) {
     let account = fleet.hub_kubeconfig();
     let flag = format!("--helm-binary={helm}");
-    fleet.start_hub_in(&account, &[&flag], &[("WINDLASS_RENDER_SECONDS", "3")]);
+    fleet.start_hub_in(&account, &[&flag], env);
 }
 
 /// Path of a field of a condition.

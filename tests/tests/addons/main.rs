@@ -29,7 +29,7 @@ fn addons_live_on_a_real_fleet() {
     versions::policies_decide_about_newer_versions(&bed);
     versions::random_values_roll_nothing_by_themselves(&mut bed);
     trouble::bad_values_leave_what_runs(&bed);
-    trouble::endless_ends(&bed);
+    trouble::endless_ends(&mut bed);
     late::what_takes_too_long_says_so_and_goes_on(&bed);
     bounds::a_placement_of_the_users_own(&bed);
     bounds::what_is_not_its_own_is_left_alone(&bed);

@@ -28,7 +28,7 @@ pub fn endless_begins(bed: &Bed) {
     bed.apply(&addon("endless", "endless", "1.0.0", ""));
 }
 
-pub fn endless_ends(bed: &Bed) {
+pub fn endless_ends(bed: &mut Bed) {
     bed.says(
         "endless",
         "RenderTimeLimit",
@@ -42,6 +42,8 @@ pub fn endless_ends(bed: &Bed) {
     assert_ne!(bed.status("endless", "nextAttemptTime"), "");
     assert_eq!(bed.get("crp addon-endless", "{.metadata.name}"), "");
     bed.delete("endless");
+    // On a busy machine, a large chart takes longer than the short limit.
+    bed.hub_env = &[];
 }
 
 pub fn bad_values_leave_what_runs(bed: &Bed) {
@@ -101,7 +103,7 @@ pub fn without_helm_it_says_so(bed: &mut Bed) {
     bed.apply(&addon("picky", "picky", "1.0.0", "  values: {value: one}"));
     bed.ready("picky");
     bed.fleet.kill_hub();
-    start_with(&mut bed.fleet, "/nonexistent/helm");
+    start_with(&mut bed.fleet, "/nonexistent/helm", bed.hub_env);
     bed.apply(&addon("picky", "picky", "1.0.0", "  values: {value: two}"));
     bed.says("picky", "HelmNotFound", "--helm-binary");
     assert!(bed.is_stalled("picky"));
