@@ -146,7 +146,7 @@ impl Actor {
         }
         for step in &plan.runs.steps {
             let name = step.run.name_any();
-            if let Err(error) = self.write_run(&step.run, &step.plan).await {
+            if let Err(error) = self.write_run(&state.picture, step).await {
                 self.refresh_runs(&mut state.picture);
                 self.hold_successor(state, step, &error).await;
                 return Err(FailedWrite::Run(name, error));

@@ -15,7 +15,7 @@ use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::runs::{RunStep, ended, grace, named_index, request, sooner};
-use windlass_rollout::run::{RunPlan, is_initialized};
+use windlass_rollout::run::is_initialized;
 use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, until};
@@ -43,10 +43,7 @@ impl Actor {
     /// Reads what new runs need. If that fails for a run, it takes no step, and the others continue.
     pub(super) async fn read_new_runs(&self, state: &mut State) {
         let mut runs = std::mem::take(&mut state.picture.runs);
-        for open in runs
-            .iter_mut()
-            .filter(|open| !open.is_stuck && !is_initialized(&open.run))
-        {
+        for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
             match self.read_run(&state.picture, &open.run).await {
                 Ok(read) => (open.strategy, open.overrides) = read,
                 Err(error) => {
@@ -102,9 +99,19 @@ impl Actor {
             .map_err(ApiError::from_kube)
     }
 
-    /// Writes everything that must be written before bindings change, in order.
-    pub(super) async fn write_run(&self, run: &UpdateRun, plan: &RunPlan) -> Result<(), ApiError> {
-        let requests = self.world.runs.requests_for(run);
+    /// Writes everything that must be written before bindings change, in order. It uses the approval requests in the
+    /// picture, so accepting one fails if somebody has withdrawn the approval since.
+    pub(super) async fn write_run(
+        &self,
+        picture: &Picture,
+        step: &RunStep,
+    ) -> Result<(), ApiError> {
+        let RunStep { run, plan, .. } = step;
+        let open = picture
+            .runs
+            .iter()
+            .find(|open| open.run.metadata.uid == run.metadata.uid);
+        let requests = open.map_or(&[][..], |open| &open.requests);
         let named = |name: &String| requests.iter().find(|request| request.name_any() == *name);
         for stale in plan.discard.iter().filter_map(named) {
             self.writer.delete(&**stale).await?;
