@@ -18,7 +18,7 @@
 //! | a cluster answers for the first time, or after a silence, or stops answering | those that wait for it | those for it | |
 //!
 //! A status that this process has written triggers nothing for its own writer. For all others it is a normal change.
-//! Only a cluster that leaves or changes its mode continues after its own status, which records each step.
+//! The exception is a cluster that leaves or changes its mode: the status of each step triggers the next one.
 
 mod changes;
 

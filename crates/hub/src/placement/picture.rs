@@ -27,7 +27,7 @@ use crate::select::Known;
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
 /// How long an Addon may take to write its render before its placements report that they wait for it.
 const WRITING: Duration = Duration::from_secs(3);
-/// When to ask again for what the status should show if the API server did not answer.
+/// When to retry a failed read of a snapshot that the status shows.
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
 
 impl Actor {
@@ -269,7 +269,7 @@ impl Actor {
     }
 }
 
-/// A reason for not deciding that an early retry does not change.
+/// An error that an immediate retry does not fix.
 pub(super) const fn lasting(message: String) -> SelectError {
     SelectError::Api {
         message,

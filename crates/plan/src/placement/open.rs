@@ -22,7 +22,7 @@ pub struct OpenRun {
     pub strategy: Option<UpdateStrategy>,
     /// The overrides for the snapshot that it names; none if it rolls out the latest one.
     pub overrides: Option<Resolved>,
-    /// It takes no step now, because its status can't be written.
+    /// It takes no step now, because its status can't be written or something that it needs can't be read.
     pub is_stuck: bool,
 }
 

@@ -38,23 +38,21 @@ pub fn plan(picture: &Picture) -> PlacementPlan {
     }
     plan.runs = next_steps(picture, &plan);
     for step in &plan.runs.steps {
-        if step.taken_over_by.is_none() {
-            runs::apply(&mut plan.bindings, &picture.bindings, &step.run, &step.plan);
-        }
+        runs::apply(&mut plan.bindings, &picture.bindings, &step.run, &step.plan);
+    }
+    plan.missing = plan.runs.needs_current.then_some(Missing::Current);
+    // During a large rollout most reconciles end here, so they don't copy the picture.
+    if picture.status_waits && picture.evictions.all.is_empty() {
+        return plan;
     }
     let after = after(picture, &plan.bindings);
-    let draft = match picture.status_waits {
-        true => None,
-        false => report(&after, &plan),
-    };
     plan.evictions = evictions::plan(&after, &plan.latest);
-    let content = draft.as_ref().and_then(|draft| draft.missing.clone());
-    plan.missing = if plan.runs.needs_current {
-        Some(Missing::Current)
-    } else {
-        content.map(Missing::Content)
-    };
-    plan.status = draft.map(|draft| draft.status);
+    if !picture.status_waits
+        && let Some(draft) = report(&after, &plan)
+    {
+        plan.missing = plan.missing.or(draft.missing.map(Missing::Content));
+        plan.status = Some(draft.status);
+    }
     plan
 }
 
@@ -112,6 +110,9 @@ fn unchanged(picture: &Picture) -> PlacementPlan {
 }
 
 fn next_steps(picture: &Picture, plan: &PlacementPlan) -> RunsPlan {
+    if picture.runs.is_empty() {
+        return RunsPlan::default();
+    }
     let latest = &plan.latest;
     let Some(why) = &picture.unselected else {
         let policy = &plan.policy.latest;

@@ -70,9 +70,6 @@ impl RunStep {
 pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
     let picture = facts.picture;
     let mut plan = RunsPlan::default();
-    if picture.runs.is_empty() {
-        return plan;
-    }
     let views = Views::of(facts);
     if facts.may_begin {
         initialize(&views, &mut plan);
@@ -127,7 +124,7 @@ fn has_next_step(views: &Views<'_>, open: &OpenRun, step: &RunPlan) -> bool {
     is_over(&run) || views.advance(&run, &open.requests, None) != *step
 }
 
-/// The same if nothing was ever decided for the placement: no run can continue.
+/// The plan for runs whose placement has never been scheduled: they wait, and report why.
 #[must_use]
 pub fn hold(picture: &Picture, why: &SelectError) -> RunsPlan {
     let mut plan = RunsPlan::default();
@@ -155,8 +152,7 @@ fn initialize(views: &Views<'_>, plan: &mut RunsPlan) {
                 let end = grace(&open.run).filter(|end| *end > picture.now);
                 plan.wake_at = sooner(plan.wake_at, end);
                 if is_latest && picture.is_current == Some(false) {
-                    // The watch reports it in a moment. This covers the case that the report is not a change for the
-                    // hub.
+                    // The watch catches up in a moment, but its event may not trigger a reconcile.
                     plan.wake_at = Some(picture.now);
                 }
             }
