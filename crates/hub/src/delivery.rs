@@ -20,7 +20,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::placement::ReportBackStrategy;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::{Desired, Outcome};
 use windlass_plan::binding_status::clock::About;
@@ -115,11 +115,7 @@ impl Delivery {
         }
         // Nothing may be placed before the binding has the finalizer that removes it later. The placement's actor
         // sets it.
-        if !binding
-            .finalizers()
-            .iter()
-            .any(|f| f == labels::WORK_FINALIZER)
-        {
+        if !finalizers::has(&*binding, labels::WORK_FINALIZER) {
             return Ok(Next::Event);
         }
         // Under External, a binding is delivered as soon as it refers to a snapshot.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::core::ApiResource;
+use windlass_api::finalizers;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, Propagation, clock};
 use windlass_render::manifest::ManifestId;
@@ -35,7 +36,7 @@ pub(crate) fn is_being_released(work: &AppliedWork) -> bool {
 }
 
 pub(crate) fn is_held(work: &AppliedWork) -> bool {
-    work.finalizers().iter().any(|f| f == FINALIZER)
+    finalizers::has(work, FINALIZER)
 }
 
 /// The inventory of an AppliedWork.

@@ -184,7 +184,7 @@ impl<C: Component> Shared<C> {
     }
 
     async fn delete(&self, mut pass: Pass<C>) -> Result<Option<Next>, ApiError> {
-        if !pass.object.finalizers().contains(&self.finalizer()) {
+        if !finalizers::has(&pass.object, &self.finalizer()) {
             return Ok(None);
         }
         let deletion = match guarded(self.delete_objects(&mut pass)).await {

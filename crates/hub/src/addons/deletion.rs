@@ -11,7 +11,7 @@ use kube::core::ApiResource;
 use kube::{Api, ResourceExt};
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::removal::confirm;
 use windlass_plan::selection::renders::kind_of;
@@ -61,7 +61,7 @@ impl AddonActor {
         if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
             self.disown_all(addon, placement.as_ref()).await?;
         } else if let Some(placement) = placement
-            && !addon.finalizers().iter().any(|f| f == ORPHAN)
+            && !finalizers::has(addon, ORPHAN)
         {
             let mut changed = placement;
             confirm(&mut changed);

@@ -9,7 +9,7 @@ use kube::ResourceExt;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::install::Rights;
@@ -68,11 +68,7 @@ pub(super) enum Revocation {
 impl Members {
     pub(super) async fn leave(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        if !cluster
-            .finalizers()
-            .iter()
-            .any(|f| f == labels::MEMBER_FINALIZER)
-        {
+        if !finalizers::has(cluster, labels::MEMBER_FINALIZER) {
             // Its bindings wait for that.
             self.find_out_who_asked(cluster).await?;
             self.disconnect(&name);

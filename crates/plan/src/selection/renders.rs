@@ -20,7 +20,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{Addon, RenderedEnvelope};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -47,8 +47,8 @@ impl Listing {
         let status = addon.status.as_ref();
         // An Addon that deletes its envelopes with itself has none left: all its placed resources are deleted at
         // once.
-        let goes = addon.metadata.deletion_timestamp.is_some()
-            && addon.finalizers().iter().any(|own| own == FOREGROUND);
+        let goes =
+            addon.metadata.deletion_timestamp.is_some() && finalizers::has(addon, FOREGROUND);
         Self {
             addon: addon.name_any(),
             envelopes: if goes {

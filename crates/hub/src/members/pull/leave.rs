@@ -15,7 +15,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 
@@ -35,11 +35,7 @@ const FORCED_PERIOD: Duration = Duration::from_secs(5);
 impl Members {
     pub(super) async fn leave_pull(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        if !cluster
-            .finalizers()
-            .iter()
-            .any(|f| f == labels::MEMBER_FINALIZER)
-        {
+        if !finalizers::has(cluster, labels::MEMBER_FINALIZER) {
             return Ok(Next::Event);
         }
         self.listen(&name, cluster);
