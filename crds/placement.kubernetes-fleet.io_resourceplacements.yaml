@@ -572,6 +572,12 @@ spec:
                         kind:
                           description: Kind.
                           type: string
+                        managedFieldsManagers:
+                          description: Field managers on the cluster, as in metadata.managedFields. The fields that they own are ignored.
+                          items:
+                            type: string
+                          minItems: 1
+                          type: array
                         name:
                           description: Name of the object. If unset, every object of the kind matches.
                           type: string
@@ -579,9 +585,11 @@ spec:
                           description: Namespace of the objects. If unset, all namespaces match.
                           type: string
                       required:
-                      - jsonPointers
                       - kind
                       type: object
+                      x-kubernetes-validations:
+                      - message: set jsonPointers, managedFieldsManagers, or both
+                        rule: has(self.jsonPointers) || has(self.managedFieldsManagers)
                     type: array
                   reportBackStrategy:
                     description: Whether to mirror the status of placed objects to the hub.
@@ -1712,6 +1720,12 @@ spec:
                         kind:
                           description: Kind.
                           type: string
+                        managedFieldsManagers:
+                          description: Field managers on the cluster, as in metadata.managedFields. The fields that they own are ignored.
+                          items:
+                            type: string
+                          minItems: 1
+                          type: array
                         name:
                           description: Name of the object. If unset, every object of the kind matches.
                           type: string
@@ -1719,9 +1733,11 @@ spec:
                           description: Namespace of the objects. If unset, all namespaces match.
                           type: string
                       required:
-                      - jsonPointers
                       - kind
                       type: object
+                      x-kubernetes-validations:
+                      - message: set jsonPointers, managedFieldsManagers, or both
+                        rule: has(self.jsonPointers) || has(self.managedFieldsManagers)
                     type: array
                   reportBackStrategy:
                     description: Whether to mirror the status of placed objects to the hub.

@@ -49,7 +49,7 @@ impl HubProcess {
         text.lines()
             .filter(|line| line.starts_with("windlass_api_requests_total"))
             .filter(|line| {
-                !["get", "list", "watch"]
+                !["get", "list", "watch", "dryrun"]
                     .iter()
                     .any(|verb| line.contains(&format!("verb=\"{verb}\"")))
             })

@@ -317,6 +317,14 @@ words! {
         ManifestNotAvailableYet = "ManifestNotAvailableYet",
         /// The check failed, or the object says that it failed.
         Failed = "Failed",
+        /// It was changed on the cluster, and is left as it is.
+        FoundDrifts = "FoundDrifts",
+        /// The same, found without a dry run, because the cluster rejected that.
+        FoundDriftsInDegradedMode = "FoundDriftsInDegradedMode",
+        /// The check for drift failed.
+        FailedToRunDriftDetection = "FailedToRunDriftDetection",
+        /// The comparison for ReportDiff failed.
+        FailedToReportDiff = "FailedToReportDiff",
     }
 }
 

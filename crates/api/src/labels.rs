@@ -170,3 +170,8 @@ pub const ROLLED_OUT: &str = "windlass.dev/rolled-out";
 /// Annotation of a resource snapshot: the first eight characters of the UID of each object, in order, with spaces between;
 /// nothing for an object whose UID is not known.
 pub const SOURCE_UIDS: &str = "windlass.dev/source-uids";
+/// Annotation of a placed object on the hub: JSON pointers, separated by commas, of fields that are left to the
+/// clusters.
+pub const IGNORE_FIELDS: &str = "windlass.dev/ignore-fields";
+/// Annotation of a placed object on the hub: field managers, separated by commas, whose fields are left to the clusters.
+pub const IGNORE_FIELD_MANAGERS: &str = "windlass.dev/ignore-field-managers";

@@ -16,6 +16,15 @@ pub fn cut(text: &mut String, bytes: usize) {
     }
 }
 
+/// Cuts a text like [`cut`], and adds the number of bytes that are left out.
+pub fn cut_counted(text: &mut String, bytes: usize) {
+    let omitted = text.len() - start(text, bytes).len();
+    if omitted > 0 {
+        cut(text, bytes);
+        text.push_str(&format!(" ({omitted} more bytes)"));
+    }
+}
+
 /// Cuts a text like [`cut`], but to so many bytes with the "…".
 pub fn fit(text: &mut String, bytes: usize) {
     if text.len() > bytes {

@@ -26,6 +26,7 @@ mod tests;
 
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
@@ -123,6 +124,7 @@ struct Inner<K> {
     trim: Option<fn(&mut K)>,
     on_change: OnChange<K>,
     synced: Flag,
+    reports_list: AtomicBool,
     failure: Mutex<Option<ApiError>>,
     task: Mutex<Option<JoinHandle<()>>>,
 }
@@ -176,6 +178,7 @@ where
                 trim: options.trim,
                 on_change: options.on_change,
                 synced: Flag::default(),
+                reports_list: AtomicBool::default(),
                 failure: Mutex::new(None),
                 task: Mutex::new(None),
             }),
@@ -238,6 +241,13 @@ where
     #[must_use]
     pub fn is_synced(&self) -> bool {
         self.inner.synced.get()
+    }
+
+    /// For [`CacheOptions::on_change`]: whether the change comes from a list. The object may then have had other states
+    /// after the old one.
+    #[must_use]
+    pub fn reports_list(&self) -> bool {
+        self.inner.reports_list.load(Ordering::SeqCst)
     }
 
     /// Waits until the first list is complete and reported.
@@ -312,9 +322,11 @@ where
             newly_unreadable,
         } = self.write(|store| store.finish_list(listed, unreadable));
         newly_unreadable.iter().for_each(|object| self.warn(object));
+        self.inner.reports_list.store(true, Ordering::SeqCst);
         for change in changes {
             (self.inner.on_change)(&Change { initial, ..change });
         }
+        self.inner.reports_list.store(false, Ordering::SeqCst);
         self.works();
         self.inner.synced.set(true);
         doubtful

@@ -115,8 +115,14 @@ impl Drop for Pending {
     }
 }
 
+/// Whether a request is a patch that the server does not store.
+pub(crate) fn is_dry_run(method: &Method, query: &str) -> bool {
+    method == Method::PATCH && query.split('&').any(|option| option == "dryRun=All")
+}
+
 fn verb_of(method: &Method, query: &str, named: bool) -> &'static str {
     match *method {
+        _ if is_dry_run(method, query) => "dryrun",
         Method::GET if query.contains("watch=") => "watch",
         Method::GET if named => "get",
         Method::GET => "list",

@@ -12,7 +12,7 @@ use std::time::Duration;
 use http::{Method, Request, Response};
 use tower::{BoxError, Layer, Service};
 
-use crate::requests::RequestCounter;
+use crate::requests::{RequestCounter, is_dry_run};
 
 /// See the module. Created by [`RequestCounter::layer`].
 #[derive(Clone)]
@@ -86,7 +86,8 @@ where
     }
 
     fn call(&mut self, request: Request<A>) -> Answer<B> {
-        if self.with.read_only && *request.method() != Method::GET {
+        let (method, query) = (request.method(), request.uri().query().unwrap_or_default());
+        if self.with.read_only && method != Method::GET && !is_dry_run(method, query) {
             let text = format!(
                 "{} was not sent because this client is read-only",
                 request.method()

@@ -318,6 +318,30 @@ impl Writer {
         object: &DynamicObject,
         force: bool,
     ) -> Result<DynamicObject, ApiError> {
+        self.apply_with(kind, object, &format!("force={force}"))
+            .await
+    }
+
+    /// The object as it would be after [`Self::apply_dyn`]. This is a dry run: the server stores nothing.
+    ///
+    /// # Errors
+    /// As [`Self::apply_dyn`].
+    pub async fn check_apply_dyn(
+        &self,
+        kind: &ApiResource,
+        object: &DynamicObject,
+        force: bool,
+    ) -> Result<DynamicObject, ApiError> {
+        self.apply_with(kind, object, &format!("force={force}&dryRun=All"))
+            .await
+    }
+
+    async fn apply_with(
+        &self,
+        kind: &ApiResource,
+        object: &DynamicObject,
+        options: &str,
+    ) -> Result<DynamicObject, ApiError> {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
         let mut body = typed(object, &kind.api_version, &kind.kind)?;
@@ -326,7 +350,7 @@ impl Writer {
             metadata.remove("managedFields");
         }
         let query = format!(
-            "fieldManager={}&force={force}&fieldValidation=Ignore",
+            "fieldManager={}&{options}&fieldValidation=Ignore",
             self.field_manager
         );
         self.send(Method::PATCH, &format!("{url}?{query}"), APPLY, &body)

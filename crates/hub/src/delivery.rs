@@ -286,11 +286,12 @@ impl Delivery {
                     None => {
                         let Outcome {
                             manifests,
+                            differences,
                             leftovers,
                             stuck,
                             ..
                         } = outcome;
-                        report.delivered(manifests, leftovers, stuck);
+                        report.compared(manifests, differences, leftovers, stuck);
                     }
                 }
                 report.reported_back(mirror::copy_result(copied.as_ref()));

@@ -65,7 +65,19 @@ impl Applier {
     /// # Errors
     /// See [`Refusal`].
     pub async fn apply(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
-        self.migrate(what, what.migration).await?;
+        let migrated = self.migrate(what, what.migration).await?;
+        // The migration has checked the version on which the apply depends, and has made a new one.
+        let moved_on = migrated
+            .filter(|_| what.object.metadata.resource_version.is_some())
+            .map(|version| {
+                let mut object = what.object.clone();
+                object.metadata.resource_version = Some(version);
+                object
+            });
+        let what = &Application {
+            object: moved_on.as_ref().unwrap_or(what.object),
+            ..*what
+        };
         // The record of a merge means that fields are owned by updates. They must first be owned by apply.
         let merged = what
             .live
@@ -128,13 +140,14 @@ impl Applier {
             .await
     }
 
+    /// Returns the new resourceVersion, if there was anything to do.
     async fn migrate(
         &self,
         what: &Application<'_>,
         migration: Option<&json_patch::Patch>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<Option<String>, Refusal> {
         let Some(patch) = migration else {
-            return Ok(());
+            return Ok(None);
         };
         let id = what.id;
         match self
@@ -142,7 +155,7 @@ impl Applier {
             .json_patch_dyn(what.kind, id.namespace.as_deref(), &id.name, patch)
             .await
         {
-            Ok(_) => Ok(()),
+            Ok(live) => Ok(live.metadata.resource_version),
             Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => Err(Refusal::Raced),
             Err(error) => Err(Refusal::Answer(error)),
         }
@@ -184,14 +197,14 @@ fn sendable(object: Value) -> Result<DynamicObject, ApiError> {
 }
 
 /// Whether the server can't apply an object because a list in it repeats a key.
-fn repeats_a_key(error: &ApiError) -> bool {
+pub(crate) fn repeats_a_key(error: &ApiError) -> bool {
     matches!(error, ApiError::Rejected(_) | ApiError::Transient { .. })
         && error.message().contains("duplicate entries for key")
 }
 
 /// Whether the server can't compare the object with the last applied one, because the version of that time lacks a
 /// field.
-fn needs_last_version(error: &ApiError) -> bool {
+pub(crate) fn needs_last_version(error: &ApiError) -> bool {
     error.message().contains("to last applied version")
 }
 

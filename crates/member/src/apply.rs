@@ -116,8 +116,8 @@ impl Member {
         let manifest = live.map_or(Cow::Borrowed(item.manifest), |live| item.manifest_for(live));
         let mut object = prepared(&manifest, &facts.work)
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-        if !item.ignored_fields().is_empty() {
-            // The cluster may have changed its values in these fields again.
+        if item.is_conditional || !item.ignored.is_empty() {
+            // The cluster may have changed the object since it was compared, or changed ignored fields again.
             object.metadata.resource_version =
                 live.and_then(|live| live.metadata.resource_version.clone());
         }
@@ -216,7 +216,7 @@ fn is_another_object(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> bo
 }
 
 /// How API servers report that an object no longer has the resourceVersion in a write.
-const MODIFIED: &str = "the object has been modified";
+pub(crate) const MODIFIED: &str = "the object has been modified";
 
 /// How API servers report that a field is immutable.
 const IMMUTABLE: [&str; 6] = [
@@ -238,7 +238,7 @@ fn is_unknown_kind(error: &ApiError) -> bool {
 }
 
 /// The server's message with the next step, and without secret values.
-fn explain(id: &ManifestId, error: &ApiError) -> String {
+pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
     let message = error.message();
     if quotes_a_secret(id, message) {
         return "the manifest does not match the schema of a Secret; its values must be base64-encoded strings".to_owned();

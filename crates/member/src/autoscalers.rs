@@ -35,8 +35,8 @@ impl Member {
                 let id = item.id().any_version();
                 let is_scaled = scaled.contains(&id);
                 self.memory.note_scaled(&id, is_scaled);
-                if is_scaled != item.is_scaled {
-                    item.is_scaled = is_scaled;
+                if is_scaled != item.ignored.is_scaled {
+                    item.ignored.is_scaled = is_scaled;
                     self.inspect_again(item, facts);
                 }
             }
@@ -44,7 +44,10 @@ impl Member {
     }
 
     /// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
-    async fn scaled_in(&self, namespace: Option<&str>) -> Result<HashSet<ManifestId>, ApiError> {
+    pub(crate) async fn scaled_in(
+        &self,
+        namespace: Option<&str>,
+    ) -> Result<HashSet<ManifestId>, ApiError> {
         let Some(namespace) = namespace else {
             return Ok(HashSet::new());
         };
@@ -79,6 +82,6 @@ fn is_rescaled(item: &Item<'_>) -> bool {
     // If the number is removed from the manifest, the default applies.
     let default = Value::from(1);
     !basis.absent
-        && !item.ignored.contains(REPLICAS)
+        && !item.ignored.pointers.contains(REPLICAS)
         && found.is_some_and(|found| found != wanted.unwrap_or(&default))
 }

@@ -252,7 +252,7 @@ fn is_dropped(key: &str) -> bool {
     crate::object::UNSENT_ANNOTATIONS.contains(&key)
 }
 
-fn same_scalar(wanted: &Value, found: &Value, amount: bool) -> bool {
+pub(crate) fn same_scalar(wanted: &Value, found: &Value, amount: bool) -> bool {
     if wanted == found {
         return true;
     }

@@ -37,7 +37,8 @@
 //! | contains objects of others | | [`Refuse`](Action::Refuse) |
 //! | is ours | | [`Delete`](Action::Delete) |
 //!
-//! Callers mark and compare their objects in their own ways, and word refusals themselves.
+//! Callers mark and compare their objects in their own ways, and word refusals themselves. With `whenToApply:
+//! IfNotDrifted`, the hub reports drift instead of restoring an object that exists.
 
 /// Who owns an object, according to its marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::placement::{ComparisonOption, WhenToApply};
-use windlass_api::work::{AppliedWork, AppliedWorkSpec, AppliedWorkStatus, Origin};
+use windlass_api::work::{
+    AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, Origin,
+};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::Availability;
 use windlass_render::parent::{Parent, Rival, whose};
 pub use windlass_render::revision::Kept;
-use windlass_render::revision::{Known, Standing, judge, text_of};
+use windlass_render::revision::{Known, Standing, Unknown, judge, text_of};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::claim::Intent;
 use crate::inventory::Inventory;
 use crate::item::{Facts, Item, Todo, WAIT, items};
+use crate::jobs::JobState;
 use crate::member::{Member, belongs_to_another};
 use crate::outcome::{Desired, Outcome};
 use crate::release::is_being_released;
@@ -60,20 +62,13 @@ impl Member {
         desired: &Desired,
         known: Option<&Known>,
     ) -> Result<Outcome, Kept> {
-        let apply = EffectiveApply::of(Some(&desired.strategy));
-        if let Some(message) = unsupported(apply) {
-            return Ok(Outcome {
-                unsupported: Some(message),
-                ..Outcome::default()
-            });
-        }
         let work_lock = self.work_lock(&desired.work_name);
         let _guard = work_lock.lock().await;
-        let mut result = self.pass(desired, apply, known).await;
+        let mut result = self.pass(desired, known).await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
             // The AppliedWork has changed. It is read again, and everything is checked once more.
             result = match self.read_work(&desired.work_name).await {
-                Ok(_) => self.pass(desired, apply, known).await,
+                Ok(_) => self.pass(desired, known).await,
                 Err(error) => Err(error),
             };
         }
@@ -106,12 +101,29 @@ impl Member {
         }
     }
 
-    async fn pass(
+    async fn comparing_pass(
         &self,
         desired: &Desired,
-        apply: EffectiveApply,
         known: Option<&Known>,
     ) -> Result<Passed, ApiError> {
+        if let Some(refused) = self.refused(Intent::Read).await? {
+            return Ok(Passed::Done(refused));
+        }
+        let work = self.work_or_empty(desired).await?;
+        // Only the binding remembers that a version is unknown, so a report must not replace that.
+        let why = Unknown::Version;
+        if known.is_some_and(|known| judge(&work, desired.digest, known) == Standing::Kept(why)) {
+            let record = text_of(&work).unwrap_or_default().to_owned();
+            return Ok(Passed::Kept(Kept { why, record }));
+        }
+        let facts = Facts::new(desired, None, work);
+        self.report_diff(desired, &facts).await.map(Passed::Done)
+    }
+
+    async fn pass(&self, desired: &Desired, known: Option<&Known>) -> Result<Passed, ApiError> {
+        if EffectiveApply::of(Some(&desired.strategy)).reports_diff() {
+            return self.comparing_pass(desired, known).await;
+        }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
         // it must write.
         let intent = if self.has_work(&desired.work_name) {
@@ -135,7 +147,7 @@ impl Member {
         if work.metadata.deletion_timestamp.is_some() {
             return Ok(Passed::Done(ending(&work, items)));
         }
-        let mut facts = facts(desired, apply, known, work);
+        let mut facts = Facts::new(desired, known.map(|known| known.wanted.clone()), work);
         facts.is_taken = standing == Standing::Taken;
         self.resolve(&mut items, &facts).await?;
         self.watches.mirror(&desired.work_name, desired.mirror);
@@ -153,9 +165,13 @@ impl Member {
         self.apply_waves(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;
         let pruned = self.prune(&items, &mut facts).await?;
-        self.record(&items, facts).await?;
+        self.record(&items, &mut facts).await?;
+        self.find_additions(&mut items, &facts).await?;
+        self.rule_out_outage(&mut items).await?;
         self.poll(&mut items);
         let mut outcome = outcome(&items, pruned);
+        let again = self.follow(&items, &facts).await;
+        outcome.retry = outcome.retry.into_iter().chain(again).min();
         if desired.mirror {
             for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
                 manifest.live = item.applied_object();
@@ -226,7 +242,7 @@ impl Member {
     }
 
     /// A failed request may be due to that object (its webhook is down) or to the whole cluster.
-    async fn rule_out_outage(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+    pub(crate) async fn rule_out_outage(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         let mut any = false;
         for item in items {
             any |= std::mem::take(&mut item.outage);
@@ -261,14 +277,27 @@ impl Member {
     async fn write_ahead(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
         let mut any = false;
         for item in items {
-            if let (Todo::Apply(basis), Some(kind)) = (&item.todo, &item.kind)
-                && let Some(origin) = basis.note
-            {
+            let note = match &item.todo {
+                Todo::Apply(basis) => basis.note,
+                Todo::KeepDrift(note) => *note,
+                Todo::Nothing | Todo::Read | Todo::Compare => continue,
+            };
+            if let (Some(origin), Some(kind)) = (note, &item.kind) {
                 any |=
                     facts
                         .inventory
                         .record(item.ordinal, item.id(), &kind.resource.plural, origin);
             }
+            let Some(entry) = facts.inventory.get_mut(item.id()) else {
+                continue;
+            };
+            // After a crash, the old digest would make the hub's own change look like drift, or a Job that was never
+            // created look finished.
+            let misleads = match &item.live {
+                Some(_) => facts.apply.keeps_drift() && !item.is_conditional,
+                None => JobState::recorded(entry, item.manifest).is_some(),
+            };
+            any |= misleads && entry.digest.take().is_some();
         }
         if any {
             facts.work = self
@@ -319,34 +348,11 @@ impl Member {
     }
 
     /// Records what was applied, if that has changed.
-    async fn record(&self, items: &[Item<'_>], mut facts: Facts) -> Result<(), ApiError> {
+    async fn record(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
         for item in items.iter().filter(|item| item.problem.is_none()) {
-            let (Some(live), Some(entry)) = (&item.live, facts.inventory.get_mut(item.id())) else {
-                continue;
-            };
-            let is_known = entry.uid == live.metadata.uid
-                && entry
-                    .digest
-                    .as_deref()
-                    .is_some_and(|digest| item.digest().is(digest));
-            // Others may change fields that the manifest does not set, which also changes the generation. That does
-            // not concern this placement.
-            if is_known && (!item.applied || entry.generation == live.metadata.generation) {
-                continue;
+            if let Some(entry) = facts.inventory.get_mut(item.id()) {
+                update_entry(entry, item);
             }
-            if item.met {
-                entry.origin = Some(Origin::Adopted);
-            }
-            if item.took_fields {
-                entry.manages_fields = Some(true);
-            }
-            let source = item.manifest.source.as_ref();
-            entry.source_uid = source.map(|source| source.uid.clone());
-            entry.uid.clone_from(&live.metadata.uid);
-            entry.version = Some(item.id().version.clone());
-            entry.digest = Some(item.digest().to_string());
-            entry.generation = live.metadata.generation;
-            entry.ordinal = i32::try_from(item.ordinal).unwrap_or(i32::MAX);
         }
         let previous = facts.work.status.clone().unwrap_or_default();
         // Otherwise objects that must be released would be deleted once the cluster's version counts as that of this
@@ -364,7 +370,8 @@ impl Member {
             (false, false) => facts.begun(),
         };
         if !is_same || digest != previous.digest {
-            self.put(&facts.work, facts.inventory, digest).await?;
+            self.put(&facts.work, facts.inventory.clone(), digest)
+                .await?;
         }
         Ok(())
     }
@@ -402,25 +409,37 @@ impl Member {
     }
 }
 
-/// The facts that all manifests of a pass share.
-fn facts(
-    desired: &Desired,
-    apply: EffectiveApply,
-    known: Option<&Known>,
-    work: AppliedWork,
-) -> Facts {
-    let status = work.status.as_ref();
-    let entries = status.and_then(|status| status.applied_resources.as_deref());
-    Facts {
-        work_uid: work.uid().unwrap_or_default(),
-        inventory: Inventory::of(entries),
-        work,
-        apply,
-        digest: desired.digest,
-        revision: known.map(|known| known.wanted.clone()),
-        is_taken: false,
-        is_protected: desired.is_protected,
+/// Records the result of an item without a problem.
+fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>) {
+    let live = item.live.as_deref();
+    let job = live.map_or(item.deleted_job, |live| JobState::of(item.id(), live));
+    let job = job.map(|state| state.record(item.manifest));
+    let Some(live) = live else {
+        entry.digest = job.or(entry.digest.take());
+        return;
+    };
+    let digest = job.or_else(|| Some(item.digest().to_string()));
+    let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
+    // Others may change fields that the manifest does not set, which also changes the generation. That does not concern
+    // this placement.
+    if is_known && (!item.applied || entry.generation == live.metadata.generation) {
+        return;
     }
+    if item.met {
+        entry.origin = Some(Origin::Adopted);
+    }
+    if item.took_fields {
+        entry.manages_fields = Some(true);
+    }
+    let source = item.manifest.source.as_ref();
+    entry.source_uid = source.map(|source| source.uid.clone());
+    entry.uid.clone_from(&live.metadata.uid);
+    entry.version = Some(item.id().version.clone());
+    entry.digest = digest;
+    // The recorded generation proves that an object matches its manifest.
+    let matches = item.differences().is_none() && item.retry.is_none();
+    entry.generation = live.metadata.generation.filter(|_| matches);
+    entry.ordinal = i32::try_from(item.ordinal).unwrap_or(i32::MAX);
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
@@ -438,7 +457,7 @@ fn ending(work: &AppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
 
 /// Whether something will be written on the cluster.
 fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
-    let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
+    let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
         || is_complete && text_of(&facts.work) != Some(&facts.record())
@@ -451,6 +470,7 @@ fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
 fn outcome(items: &[Item<'_>], pruned: Removed) -> Outcome {
     Outcome {
         manifests: items.iter().map(Item::outcome).collect(),
+        differences: items.iter().filter_map(Item::object_diff).collect(),
         leftovers: pruned.waits,
         stuck: pruned.stuck,
         retry: items
@@ -460,20 +480,4 @@ fn outcome(items: &[Item<'_>], pruned: Removed) -> Outcome {
             .min(),
         ..Outcome::default()
     }
-}
-
-/// Settings that push mode does not support yet. Nothing is changed then, because a partial result may be wrong.
-fn unsupported(apply: EffectiveApply) -> Option<String> {
-    let what = if apply.reports_diff() {
-        "type ReportDiff"
-    } else if apply.comparison == ComparisonOption::FullComparison {
-        "comparisonOption FullComparison"
-    } else if apply.when_to_apply == WhenToApply::IfNotDrifted {
-        "whenToApply IfNotDrifted"
-    } else {
-        return None;
-    };
-    Some(format!(
-        "clusters in push mode do not support an applyStrategy with {what} yet; nothing was changed on the cluster"
-    ))
 }

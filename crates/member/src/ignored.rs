@@ -1,47 +1,169 @@
 //! Fields that are left to the cluster: the hub sets them when it creates an object, and never again.
 //!
-//! The placement lists them (`ignoreDifferences`). They also include the replicas of a workload with an autoscaler,
-//! whether the autoscaler is placed, too, or exists only on the cluster. The hub sends the cluster's own value for
-//! such a field, because the server would remove an omitted field.
+//! The placement (`ignoreDifferences`) and annotations of the manifest name them, by JSON pointer or by field manager.
+//! They also include the replicas of a workload with an autoscaler, whether the autoscaler is placed, too, or exists
+//! only on the cluster. The manifest gets the cluster's own value for such a field before it is compared or sent. The
+//! server would remove an omitted field.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashSet};
 
 use kube::api::DynamicObject;
-use serde_json::{Map, Value};
+use serde_json::{Value, json};
+use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
+use windlass_status::managed_fields::{Fields, unite};
 
-use crate::object::as_json;
+use crate::field_path::{self, Extent};
+use crate::object::{FIELD_MANAGER, as_json, as_stored};
+use crate::schema::Schema;
 
 /// The field that an autoscaler changes.
 pub(crate) const REPLICAS: &str = "/spec/replicas";
 
-/// The fields of an object that a placement leaves to the cluster.
-pub(crate) fn fields_of(
-    id: &ManifestId,
-    ignored: &[IgnoredDifferences],
-    scaled: &HashSet<ManifestId>,
-) -> BTreeSet<String> {
-    let is =
-        |wanted: &Option<String>, found: &str| wanted.as_ref().is_none_or(|wanted| wanted == found);
-    let named = ignored.iter().filter(|ignored| {
-        ignored.kind == id.kind
-            && ignored.group.as_deref().unwrap_or_default() == id.group
-            && is(&ignored.name, &id.name)
-            && is(
-                &ignored.namespace,
-                id.namespace.as_deref().unwrap_or_default(),
-            )
-    });
-    let mut fields: BTreeSet<String> = named
-        .flat_map(|ignored| ignored.json_pointers.iter().cloned())
-        .collect();
-    if scaled.contains(&id.any_version()) {
-        fields.insert(REPLICAS.to_owned());
+/// The fields of one object that are left to the cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ignored {
+    pub pointers: BTreeSet<String>,
+    pub managers: BTreeSet<String>,
+    /// An autoscaler that exists only on the cluster changes the replicas.
+    pub is_scaled: bool,
+}
+
+impl Ignored {
+    /// From a manifest's annotations, the placement's rules, and the targets of placed autoscalers.
+    pub fn of(
+        manifest: &Manifest,
+        rules: &[IgnoredDifferences],
+        scaled: &HashSet<ManifestId>,
+    ) -> Self {
+        let listed = |key: &str| {
+            let text = manifest.object["metadata"]["annotations"][key].as_str();
+            let entries = text.unwrap_or_default().split([',', '\n']).map(str::trim);
+            entries
+                .filter(|entry| !entry.is_empty())
+                .map(str::to_owned)
+                .collect()
+        };
+        let mut all = Self {
+            pointers: listed(IGNORE_FIELDS),
+            managers: listed(IGNORE_FIELD_MANAGERS),
+            is_scaled: false,
+        };
+        for rule in rules.iter().filter(|rule| matches(rule, &manifest.id)) {
+            all.pointers.extend(rule.json_pointers.iter().cloned());
+            all.managers
+                .extend(rule.managed_fields_managers.iter().cloned());
+        }
+        if scaled.contains(&manifest.id.any_version()) {
+            all.pointers.insert(REPLICAS.to_owned());
+        }
+        all
     }
-    fields
+
+    /// What is wrong with the rules. The object must not be applied then, because that could overwrite the field that
+    /// was meant.
+    pub fn mistake(&self) -> Option<String> {
+        if self.managers.contains(FIELD_MANAGER) {
+            return Some(format!(
+                "field manager {FIELD_MANAGER} is the hub itself; remove it from managedFieldsManagers and from \
+                 annotation {IGNORE_FIELD_MANAGERS}"
+            ));
+        }
+        let invalid = self.pointers.iter().find(|text| !text.starts_with('/'))?;
+        Some(format!(
+            "annotation {IGNORE_FIELDS} contains {invalid:?}; use JSON pointers such as {REPLICAS}, separated by commas"
+        ))
+    }
+
+    /// Whether the placement or the manifest names any fields.
+    pub fn has_rules(&self) -> bool {
+        !self.pointers.is_empty() || !self.managers.is_empty()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        !self.has_rules() && !self.is_scaled
+    }
+
+    /// Digest of a manifest together with the rules. AppliedWorks store it, so its forms must not change.
+    pub fn digest(&self, manifest: Digest) -> Digest {
+        match (self.pointers.is_empty(), self.managers.is_empty()) {
+            (true, true) => manifest,
+            (false, true) => Digest::of_json(&json!([manifest.to_string(), self.pointers])),
+            (_, false) => {
+                Digest::of_json(&json!([manifest.to_string(), self.pointers, self.managers]))
+            }
+        }
+    }
+
+    /// The manifest with the live object's values in these fields. Its digest stays that of the original manifest.
+    /// Field managers count only if `live` has its managedFields.
+    pub fn with_live_values<'a>(
+        &self,
+        manifest: &'a Manifest,
+        live: &DynamicObject,
+        extent: Extent,
+    ) -> Cow<'a, Manifest> {
+        if self.is_empty() {
+            return Cow::Borrowed(manifest);
+        }
+        let mut changed = manifest.clone();
+        changed.object = as_stored(&manifest.id, changed.object);
+        let pointers = self.pointers.iter().map(String::as_str);
+        let pointers = pointers.chain(self.is_scaled.then_some(REPLICAS));
+        let mut paths: Vec<_> = pointers
+            .map(|pointer| match pointer.strip_prefix("/stringData") {
+                Some(key) if manifest.id.kind == "Secret" => {
+                    field_path::of_pointer(&format!("/data{key}"))
+                }
+                _ => field_path::of_pointer(pointer),
+            })
+            .collect();
+        let (owned, live) = (self.owned_fields(live), as_json(live));
+        paths.extend(field_path::of_fields(
+            &owned,
+            &changed.object,
+            &live,
+            extent,
+        ));
+        for path in paths {
+            field_path::copy(
+                Schema::of(&manifest.id),
+                "",
+                &path,
+                &mut changed.object,
+                &live,
+            );
+        }
+        Cow::Owned(changed)
+    }
+
+    /// The fields that the named managers own.
+    fn owned_fields(&self, live: &DynamicObject) -> Fields {
+        let mut all = Fields::new();
+        for entry in live.metadata.managed_fields.iter().flatten() {
+            if entry
+                .manager
+                .as_ref()
+                .is_some_and(|name| self.managers.contains(name))
+                && let Some(fields) = entry.fields_v1.as_ref().and_then(|set| set.0.as_object())
+            {
+                unite(&mut all, fields);
+            }
+        }
+        all
+    }
+}
+
+fn matches(rule: &IgnoredDifferences, id: &ManifestId) -> bool {
+    let is =
+        |named: &Option<String>, found: &str| named.as_ref().is_none_or(|named| named == found);
+    rule.kind == id.kind
+        && rule.group.as_deref().unwrap_or_default() == id.group
+        && is(&rule.name, &id.name)
+        && is(&rule.namespace, id.namespace.as_deref().unwrap_or_default())
 }
 
 /// The targets of the autoscalers among some manifests, in any version.
@@ -78,64 +200,6 @@ pub(crate) fn target_of(namespace: Option<&str>, autoscaler: &Value) -> Option<M
         namespace: namespace.map(str::to_owned),
         name: text("name")?.to_owned(),
     })
-}
-
-/// A manifest with the live object's values in some fields. Its digest stays that of the original manifest.
-pub(crate) fn with_live_values<'a>(
-    manifest: &'a Manifest,
-    fields: &BTreeSet<&str>,
-    live: &DynamicObject,
-) -> Cow<'a, Manifest> {
-    if fields.is_empty() {
-        return Cow::Borrowed(manifest);
-    }
-    let live = as_json(live);
-    let mut changed = manifest.clone();
-    for field in fields {
-        let Some((parent, name)) = field.rsplit_once('/') else {
-            continue;
-        };
-        let name = unescaped(name);
-        let value = live.pointer(field);
-        let parent = match value {
-            Some(_) => made(&mut changed.object, parent),
-            None => changed.object.pointer_mut(parent),
-        };
-        match (parent, value) {
-            (Some(Value::Object(parent)), Some(value)) => {
-                parent.insert(name, value.clone());
-            }
-            (Some(Value::Object(parent)), None) => {
-                parent.remove(&name);
-            }
-            (Some(Value::Array(items)), Some(value)) => {
-                if let Some(item) = name.parse().ok().and_then(|at: usize| items.get_mut(at)) {
-                    *item = value.clone();
-                }
-            }
-            _ => {}
-        }
-    }
-    Cow::Owned(changed)
-}
-
-fn unescaped(name: &str) -> String {
-    name.replace("~1", "/").replace("~0", "~")
-}
-
-/// The value at a pointer. Missing maps on the way are created.
-fn made<'a>(object: &'a mut Value, pointer: &str) -> Option<&'a mut Value> {
-    let mut at = object;
-    for name in pointer.split('/').skip(1) {
-        at = match at {
-            Value::Object(fields) => fields
-                .entry(unescaped(name))
-                .or_insert_with(|| Value::Object(Map::new())),
-            Value::Array(items) => items.get_mut(name.parse::<usize>().ok()?)?,
-            _ => return None,
-        };
-    }
-    Some(at)
 }
 
 #[cfg(test)]
@@ -181,8 +245,84 @@ mod tests {
         let live: DynamicObject = serde_json::from_value(live).unwrap();
         for (field, object, expected) in rows {
             let manifest = Manifest::of_snapshot(object.clone());
-            let sent = with_live_values(&manifest, &BTreeSet::from([field]), &live);
+            let ignored = Ignored {
+                pointers: [field.to_owned()].into(),
+                ..Ignored::default()
+            };
+            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
             assert_eq!(sent.object, expected, "{field} of {object}");
+        }
+    }
+
+    /// The containers after the rules of an annotation. On the cluster, `injector` has put a sidecar first, and `tuner`
+    /// has changed the image of the app.
+    fn containers(key: &str, rules: &str, extent: Extent) -> Value {
+        let manifest = Manifest::of_snapshot(json!({"apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": "p", "annotations": {key: rules}},
+            "spec": {"containers": [{"name": "app", "image": "1"}]}}));
+        let owns = |manager: &str, name: &str, fields: Value| {
+            let item = format!(r#"k:{{"name":"{name}"}}"#);
+            json!({"manager": manager, "fieldsV1": {"f:spec": {"f:containers": {item: fields}}}})
+        };
+        let live = json!({
+            "metadata": {"managedFields": [
+                owns("injector", "sidecar", json!({".": {}, "f:name": {}, "f:image": {}})),
+                owns("tuner", "app", json!({"f:image": {}, "f:tty": {}}))]},
+            "spec": {"containers": [{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]}});
+        let live = serde_json::from_value(live).unwrap();
+        let ignored = Ignored::of(&manifest, &[], &HashSet::new());
+        ignored.with_live_values(&manifest, &live, extent).object["spec"]["containers"].clone()
+    }
+
+    #[test]
+    fn items_are_found_by_their_keys() {
+        use Extent::{All, InManifest};
+        let app = |image: &str| json!([{"name": "app", "image": image}]);
+        let both =
+            json!([{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]);
+        for (key, rules, extent, expected) in [
+            (
+                IGNORE_FIELDS,
+                "/spec/containers/0/image",
+                InManifest,
+                app("2"),
+            ),
+            (IGNORE_FIELDS, "/spec/containers/1", InManifest, app("1")),
+            (
+                IGNORE_FIELDS,
+                "/x/0/y, /spec/containers/0/name/z,",
+                InManifest,
+                app("1"),
+            ),
+            (IGNORE_FIELD_MANAGERS, "nobody", All, app("1")),
+            (
+                IGNORE_FIELD_MANAGERS,
+                "tuner, injector",
+                InManifest,
+                app("2"),
+            ),
+            (IGNORE_FIELD_MANAGERS, "tuner\ninjector\n", All, both),
+        ] {
+            assert_eq!(containers(key, rules, extent), expected, "{rules}");
+        }
+    }
+
+    #[test]
+    fn string_data_does_not_overwrite_an_ignored_key() {
+        let manifest = Manifest::of_snapshot(
+            json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"k": "a"}}),
+        );
+        let live = serde_json::from_value(json!({"metadata": {}, "data": {"k": "Yg=="}})).unwrap();
+        for pointer in ["/data/k", "/stringData/k"] {
+            let ignored = Ignored {
+                pointers: [pointer.to_owned()].into(),
+                ..Ignored::default()
+            };
+            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
+            assert_eq!(
+                sent.object,
+                json!({"apiVersion": "v1", "kind": "Secret", "data": {"k": "Yg=="}})
+            );
         }
     }
 }

@@ -5,104 +5,33 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
-use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_render::differences::DiffKind;
+use windlass_render::manifest::Problem;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::compare::{first_difference, metadata_difference};
-use crate::decision::{Action, Content, DesiredState, Found, Ownership, decide};
+use crate::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
 use crate::inventory::origin_of_absent;
 use crate::item::{Basis, Facts, Item, Todo};
-use crate::member::{Member, gvk_of};
+use crate::jobs::JobState;
+use crate::member::Member;
 use crate::object::{
-    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, is_going, is_ours, is_owned_by,
-    prepared,
+    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_label, is_going, is_ours,
+    is_owned_by, prepared,
 };
-use crate::ownership::{migration, takeover_fields};
+use crate::ownership::{migration, takeover_fields_except};
 use crate::takeover;
+use crate::unmarked::Cached;
 
 /// How often in a row a change by somebody else is reverted before it is reported as a problem.
 const PATIENT_FOR: u32 = 3;
 
 impl Member {
-    /// Looks up the API resources of the kinds.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub(crate) async fn resolve(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
-        let crds: Vec<&Manifest> = items
-            .iter()
-            .map(|item| item.manifest)
-            .filter(|m| m.id.kind == "CustomResourceDefinition")
-            .collect();
-        for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-            let id = item.manifest.id.clone();
-            match self.discovery.kind(&gvk_of(&id)).await? {
-                None if crds.iter().any(|crd| defines(crd, &id)) => {
-                    item.wait(format!(
-                        "waiting for the kind {} to be established on the cluster",
-                        id.kind
-                    ));
-                }
-                None => {
-                    let version = id.api_version();
-                    let message = format!(
-                        "this cluster has no kind {} in {version}; install it there, or place its \
-                         CustomResourceDefinition too",
-                        id.kind
-                    );
-                    self.set_aside(
-                        item,
-                        facts,
-                        Problem {
-                            reason: ManifestReason::DecodingErred,
-                            message,
-                        },
-                    );
-                }
-                Some(known) if known.namespaced != id.namespace.is_some() => {
-                    let message = if known.namespaced {
-                        format!(
-                            "{} is namespaced, but the manifest has no namespace",
-                            id.kind
-                        )
-                    } else {
-                        format!(
-                            "{} is cluster-scoped; remove the namespace from the manifest",
-                            id.kind
-                        )
-                    };
-                    item.stop(ManifestReason::ManifestApplyFailed, message, None);
-                }
-                Some(known) => item.kind = Some(known),
-            }
-        }
-        Ok(())
-    }
-
-    /// Skips an item that only another change can fix. It is retried at longer and longer intervals.
-    fn set_aside(&self, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
-        let about = item.manifest.digest;
-        let now = clock::monotonic();
-        let work = facts.work_name();
-        let wait = match self.memory.held(work, item.id(), about, now) {
-            Some((_, left)) => left,
-            None => self
-                .memory
-                .failed(work, item.id(), about, &problem, None, now),
-        };
-        item.stop(problem.reason, problem.message, Some(wait));
-    }
-
     /// Finds out what each item needs.
     ///
     /// # Errors
@@ -139,7 +68,8 @@ impl Member {
                 self.decide(item, Ok(None), facts);
             }
         }
-        self.inspect_live(items, facts, |_| true).await
+        self.inspect_live(items, facts, |_| true).await?;
+        self.inspect_differences(items, facts).await
     }
 
     fn inspect_cached(&self, item: &mut Item<'_>, facts: &Facts) {
@@ -147,29 +77,84 @@ impl Member {
             return;
         };
         item.live = self.watches.get(kind, &item.manifest.id);
-        item.is_scaled = self.memory.is_scaled(item.id());
-        if let Some((problem, left)) = self.memory.held(
-            facts.work_name(),
-            item.id(),
-            facts.digest,
-            clock::monotonic(),
-        ) {
-            item.stop(problem.reason, problem.message, Some(left));
-            return;
-        }
-        item.todo = Todo::Read;
-        let Some(live) = item.live.clone() else {
-            return;
-        };
+        item.ignored.is_scaled = self.memory.is_scaled(item.id());
+        let now = clock::monotonic();
+        let held = self
+            .memory
+            .held(facts.work_name(), item.id(), facts.digest, now);
         // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
-        // was taken over and must change while other managers may still own its fields.
-        if is_owned_by(&live, &facts.work_uid)
+        // must change and it matters who owns its fields.
+        let needs_managers = shares_fields(item, facts) || !item.ignored.managers.is_empty();
+        if let Some(live) = item.live.clone()
+            && is_owned_by(&live, &facts.work_uid)
             && !is_going(&live)
             && facts.inventory.get(item.id()).is_some()
-            && (!shares_fields(item, facts) || self.is_clean(item, &live, facts))
+            && (held.is_none() && !needs_managers || self.is_clean(item, &live, facts))
         {
-            self.needs(item, &live, Existing::ours(Basis::default(), facts), facts);
+            self.check(item, &live, Existing::ours(Basis::default(), facts), facts);
+        } else if let Some((problem, left)) = held {
+            item.stop(problem.reason, problem.message, Some(left));
+        } else {
+            item.todo = Todo::Read;
         }
+    }
+
+    /// Decides what an existing object needs, after a comparison if the apply strategy depends on one.
+    fn check(
+        &self,
+        item: &mut Item<'_>,
+        live: &Arc<DynamicObject>,
+        existing: Existing,
+        facts: &Facts,
+    ) {
+        item.live = Some(Arc::clone(live));
+        let is_ours = existing.is_ours();
+        let has_ended =
+            JobState::of(item.id(), live).is_some_and(|state| state != JobState::Unfinished);
+        if is_ours && has_ended && is_going(live) && has_hash_of(live, item.manifest) {
+            item.todo = Todo::Nothing;
+            return;
+        }
+        item.is_conditional = match existing.action(live, || Content::Changed) {
+            Action::Restore => facts.apply.keeps_drift() && item.was_applied_to(live, facts),
+            action => action == Action::Refuse(Refusal::Differs),
+        };
+        if item.is_conditional
+            && item.comparison.is_none()
+            && !(is_ours && self.is_clean(item, live, facts))
+        {
+            item.todo = Todo::Compare;
+        } else if is_ours && item.differences().is_some() {
+            item.todo = Todo::KeepDrift(existing.basis.note);
+            item.listed_as = Some(DiffKind::Drift);
+            item.is_unmarked = !has_label(live) || !is_owned_by(live, &facts.work_uid);
+        } else {
+            self.needs(item, live, existing, facts);
+        }
+    }
+
+    /// Compares the objects that need it, and decides about them.
+    async fn inspect_differences(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Compare);
+        for (item, answer) in self.compare_all(items, facts, is_due).await? {
+            let Some(live) = item.live.clone() else {
+                continue;
+            };
+            let existing = self.existing(item, &live, facts);
+            let reason = match existing.is_ours() {
+                true => ManifestReason::FailedToRunDriftDetection,
+                false => ManifestReason::FailedToTakeOver,
+            };
+            match answer {
+                Ok(()) => self.check(item, &live, existing, facts),
+                Err(error) => self.comparison_failed(item, facts, reason, &error),
+            }
+        }
+        Ok(())
     }
 
     /// Decides what an existing object needs: nothing if it is up to date.
@@ -180,11 +165,11 @@ impl Member {
         existing: Existing,
         facts: &Facts,
     ) {
-        item.live = Some(Arc::clone(live));
         let basis = &existing.basis;
         let content = || {
             if !existing.is_ours() {
-                takeover::content(&item.manifest_for(live), live)
+                item.differences()
+                    .map_or(Content::Equal, |_| Content::Changed)
             } else if basis.note.is_none()
                 && basis.migration.is_none()
                 && self.is_clean(item, live, facts)
@@ -196,24 +181,21 @@ impl Member {
                 Content::Outdated
             }
         };
-        let found = Found::Object {
-            ownership: existing.ownership,
-            is_going: is_going(live),
-        };
-        let policy = takeover::policy(existing.apply);
-        match decide(found, DesiredState::Present(policy), content) {
-            Action::Keep => item.todo = Todo::Nothing,
+        match existing.action(live, content) {
+            Action::Keep => {
+                item.todo = Todo::Nothing;
+                if !item.ignored.managers.is_empty() {
+                    // The next pass need not read the managed fields again.
+                    let (state, now) = (item.state_of(live), clock::monotonic());
+                    self.memory
+                        .applied(facts.work_name(), item.id(), state, false, now);
+                }
+            }
             Action::Wait => item.wait(format!(
                 "it is being deleted on the cluster{}; it will be recreated",
                 finalizers(live)
             )),
-            Action::Refuse(why) => {
-                let manifest = item.manifest_for(live);
-                let problem =
-                    takeover::problem(why, &manifest, live, &existing.dead, existing.apply);
-                drop(manifest);
-                self.refuse(item, problem, facts);
-            }
+            Action::Refuse(why) => self.refuse(item, live, why, &existing, facts),
             action => {
                 let put_back = action == Action::Restore;
                 let basis = existing.basis;
@@ -265,6 +247,10 @@ impl Member {
             return false;
         }
         if first_difference(manifest, live).is_none()
+            || item
+                .comparison
+                .as_ref()
+                .is_some_and(|found| found.fields.is_empty())
             || self.memory.is_clean(&manifest.id, &item.state_of(live))
         {
             return true;
@@ -295,7 +281,7 @@ impl Member {
             .iter_mut()
             .filter(|item| matches!(item.todo, Todo::Read) && which(item))
             .collect();
-        let requests = chosen.iter().map(|item| self.read(item).boxed());
+        let requests = chosen.iter().map(|item| self.read(item, facts).boxed());
         let answers = self.all(requests.collect()).await;
         for (item, found) in chosen.into_iter().zip(answers) {
             if let Err(error @ ApiError::Unauthorized(_)) = found {
@@ -306,14 +292,25 @@ impl Member {
         Ok(())
     }
 
-    async fn read(&self, item: &Item<'_>) -> Result<Option<DynamicObject>, ApiError> {
+    /// The complete object of an item, with its managed fields.
+    pub(crate) async fn read(
+        &self,
+        item: &Item<'_>,
+        facts: &Facts,
+    ) -> Result<Option<DynamicObject>, ApiError> {
         let Some(kind) = &item.kind else {
             return Ok(None);
         };
         let id = item.id();
-        self.writer
-            .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
-            .await
+        match self.unmarked.get(facts.work_name(), facts.digest, kind, id) {
+            Cached::Absent => Ok(None),
+            Cached::Object(live) => Ok(Some(*live)),
+            Cached::Unknown => {
+                self.writer
+                    .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
+                    .await
+            }
+        }
     }
 
     /// What an object needs after it was read.
@@ -334,7 +331,7 @@ impl Member {
             Ok(Some(live)) => Arc::new(live),
         };
         let existing = self.existing(item, &live, facts);
-        self.needs(item, &live, existing, facts);
+        self.check(item, &live, existing, facts);
     }
 
     /// Who owns an object, and what an apply of it starts from.
@@ -342,12 +339,11 @@ impl Member {
         let entry = facts.inventory.get(item.id());
         let is_work = |name: &str, uid: &str| self.is_work(name, uid);
         let noted = entry.and_then(|entry| entry.uid.as_deref());
-        let manifest = &*item.manifest_for(live);
         if !is_ours(live, &facts.work_uid, noted, is_work) {
-            return self.foreign(manifest, live, facts);
+            return self.foreign(item, live, facts);
         }
         let takes_fields = shares_fields(item, facts);
-        let basis = own(manifest, live, &BTreeSet::new(), facts, takes_fields);
+        let basis = own(item, live, &BTreeSet::new(), facts, takes_fields);
         if is_owned_by(live, &facts.work_uid) {
             let note = entry.is_none().then_some(Origin::Created);
             return Existing::ours(Basis { note, ..basis }, facts);
@@ -363,7 +359,7 @@ impl Member {
         }
     }
 
-    fn foreign(&self, manifest: &Manifest, live: &DynamicObject, facts: &Facts) -> Existing {
+    fn foreign(&self, item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Existing {
         let dead = takeover::dead_owners(live, |name, uid| self.is_work(name, uid));
         let mut apply = facts.apply;
         let mut origin = Origin::Adopted;
@@ -381,23 +377,31 @@ impl Member {
             apply,
             basis: Basis {
                 note: Some(origin),
-                ..own(manifest, live, &dead, facts, facts.takes_fields())
+                ..own(item, live, &dead, facts, facts.takes_fields())
             },
             dead,
         }
     }
 
+    /// How a missing Job has ended, if it must not run again.
+    pub(crate) fn deleted_job(&self, item: &Item<'_>, facts: &Facts) -> Option<JobState> {
+        let entry = facts.inventory.get(item.id())?;
+        let recorded = JobState::recorded(entry, item.manifest)?;
+        let seen = self.memory.deleted_job(item.id(), entry.uid.as_deref()?);
+        Some(seen.unwrap_or(recorded)).filter(|state| *state != JobState::Unfinished)
+    }
+
     fn decide_absent(&self, item: &mut Item<'_>, facts: &Facts) {
         item.live = None;
+        item.deleted_job = self.deleted_job(item, facts);
+        if item.deleted_job.is_some() {
+            item.todo = Todo::Nothing;
+            return;
+        }
         let entry = facts.inventory.get(item.id());
         // The object existed before with its applied content, so somebody has deleted it.
-        let was_there = entry.is_some_and(|entry| {
-            entry.uid.is_some()
-                && entry
-                    .digest
-                    .as_deref()
-                    .is_some_and(|digest| item.digest().is(digest))
-        });
+        let was_there =
+            entry.is_some_and(|entry| entry.uid.is_some() && item.is_recorded_in(entry));
         let found = if was_there {
             Found::Deleted
         } else {
@@ -417,8 +421,32 @@ impl Member {
         );
     }
 
-    /// Reports an object that must not be taken over, and tries again later.
-    fn refuse(&self, item: &mut Item<'_>, problem: Problem, facts: &Facts) {
+    /// Reports an object that must not be taken over.
+    fn refuse(
+        &self,
+        item: &mut Item<'_>,
+        live: &DynamicObject,
+        why: Refusal,
+        existing: &Existing,
+        facts: &Facts,
+    ) {
+        let paths = item
+            .differences()
+            .map(|fields| fields.summary())
+            .unwrap_or_default();
+        let problem = takeover::problem(
+            why,
+            (item.id(), &paths),
+            live,
+            &existing.dead,
+            existing.apply,
+        );
+        if existing.ownership != Ownership::Rivals {
+            item.listed_as = Some(DiffKind::Diff);
+            item.is_unmarked = true;
+            return item.stop(problem.reason, problem.message, None);
+        }
+        // The other AppliedWork may be deleted without a change of the object.
         let now = clock::monotonic();
         let wait = self.memory.failed(
             facts.work_name(),
@@ -476,6 +504,18 @@ impl Existing {
         }
     }
 
+    fn action(&self, live: &DynamicObject, content: impl FnOnce() -> Content) -> Action {
+        let found = Found::Object {
+            ownership: self.ownership,
+            is_going: is_going(live),
+        };
+        decide(
+            found,
+            DesiredState::Present(takeover::policy(self.apply)),
+            content,
+        )
+    }
+
     fn is_ours(&self) -> bool {
         matches!(self.ownership, Ownership::Ours | Ownership::Unmarked)
     }
@@ -492,69 +532,25 @@ fn shares_fields(item: &Item<'_>, facts: &Facts) -> bool {
 /// The starting point of an apply that makes the AppliedWork the owner of an object. `takes_fields`: the hub also
 /// takes over the manifest's fields, regardless of their owner.
 fn own(
-    manifest: &Manifest,
+    item: &Item<'_>,
     live: &DynamicObject,
     dead_owners: &BTreeSet<String>,
     facts: &Facts,
     takes_fields: bool,
 ) -> Basis {
-    let sent = prepared(manifest, &facts.work).filter(|_| takes_fields);
+    let sent = prepared(&item.manifest_for(live), &facts.work).filter(|_| takes_fields);
     Basis {
         migration: match &sent {
-            Some(sent) => takeover_fields(live, FIELD_MANAGER, dead_owners, &as_json(sent)),
+            Some(sent) => takeover_fields_except(
+                live,
+                FIELD_MANAGER,
+                dead_owners,
+                &as_json(sent),
+                &item.ignored.managers,
+            ),
             None => migration(live, FIELD_MANAGER, dead_owners),
         },
         takes_fields,
         ..Basis::default()
-    }
-}
-
-fn has_label(live: &DynamicObject) -> bool {
-    use windlass_api::labels::{PLACED, PLACED_VALUE};
-    live.metadata
-        .labels
-        .as_ref()
-        .and_then(|labels| labels.get(PLACED))
-        .is_some_and(|value| value == PLACED_VALUE)
-}
-
-/// Whether a manifest is the CustomResourceDefinition of that kind in that version.
-fn defines(crd: &Manifest, id: &ManifestId) -> bool {
-    let text = |pointer: &str| crd.object.pointer(pointer).and_then(Value::as_str);
-    let versions = crd
-        .object
-        .pointer("/spec/versions")
-        .and_then(Value::as_array);
-    text("/spec/group") == Some(&id.group)
-        && text("/spec/names/kind") == Some(&id.kind)
-        && versions
-            .into_iter()
-            .flatten()
-            .any(|version| version["name"] == id.version.as_str() && version["served"] != false)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn a_crd_defines_the_versions_that_it_serves() {
-        let crd = Manifest::of_snapshot(json!({
-            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-            "metadata": {"name": "things.example.com"},
-            "spec": {"group": "example.com", "names": {"kind": "Thing"},
-                     "versions": [{"name": "v1", "served": true}, {"name": "v2", "served": false}]}}));
-        let id = |group: &str, version: &str, kind: &str| ManifestId {
-            group: group.into(),
-            version: version.into(),
-            kind: kind.into(),
-            ..Default::default()
-        };
-        assert!(defines(&crd, &id("example.com", "v1", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v2", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v3", "Thing")));
-        assert!(!defines(&crd, &id("example.org", "v1", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v1", "Other")));
     }
 }

@@ -1,26 +1,32 @@
 //! The state of one manifest during a pass.
 
 use std::borrow::Cow;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::ResourceExt;
 use kube::core::DynamicObject;
-use serde_json::json;
 use windlass_api::conditions::ManifestReason;
+use windlass_api::labels;
 use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::{AppliedWork, Origin};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::assess;
+use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Record, Revision, text_of};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
+use windlass_status::kubefleet::manifest_hash;
 
-use crate::ignored::{self, REPLICAS, with_live_values};
+use crate::field_path::Extent;
+use crate::ignored::{self, Ignored};
 use crate::inventory::Inventory;
-use crate::object::state_of;
+use crate::jobs::JobState;
+use crate::memory::Comparison;
+use crate::object::{annotation, has_hash_of, state_of};
 use crate::outcome::Desired;
 
 /// How long to wait for another object before the next look, if no change is reported.
@@ -42,6 +48,21 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
+    pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
+        let status = work.status.as_ref();
+        let entries = status.and_then(|status| status.applied_resources.as_deref());
+        Self {
+            work_uid: work.uid().unwrap_or_default(),
+            inventory: Inventory::of(entries),
+            work,
+            apply: EffectiveApply::of(Some(&desired.strategy)),
+            digest: desired.digest,
+            revision,
+            is_taken: false,
+            is_protected: desired.is_protected,
+        }
+    }
+
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
     /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
     /// would not detect that the cluster has a later version.
@@ -86,8 +107,12 @@ pub(crate) enum Todo {
     Nothing,
     /// The object itself must be read.
     Read,
+    /// What it needs depends on how it differs from its manifest.
+    Compare,
     /// It must be applied.
     Apply(Basis),
+    /// It has drifted, and stays as it is. The origin must be recorded if the inventory lacks the object.
+    KeepDrift(Option<Origin>),
 }
 
 /// The starting point of an apply.
@@ -111,10 +136,17 @@ pub(crate) struct Basis {
 pub(crate) struct Item<'a> {
     pub ordinal: usize,
     pub manifest: &'a Manifest,
-    /// Fields that the placement leaves to the cluster.
-    pub ignored: BTreeSet<String>,
-    /// An autoscaler on the cluster changes its replicas.
-    pub is_scaled: bool,
+    pub ignored: Ignored,
+    /// How the object differs from the manifest, if they were compared.
+    pub comparison: Option<Comparison>,
+    /// The list in which the status shows the differences.
+    pub listed_as: Option<DiffKind>,
+    /// It may be applied only if the object is still as it was read.
+    pub is_conditional: bool,
+    /// The object lacks the hub's marks, but its changes matter.
+    pub is_unmarked: bool,
+    /// It is a Job that has run and was deleted.
+    pub deleted_job: Option<JobState>,
     pub kind: Option<KnownKind>,
     pub live: Option<Arc<DynamicObject>>,
     pub todo: Todo,
@@ -140,8 +172,12 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
         let mut item = Item {
             ordinal,
             manifest,
-            ignored: ignored::fields_of(&manifest.id, &desired.ignored, &scaled),
-            is_scaled: false,
+            ignored: Ignored::of(manifest, &desired.ignored, &scaled),
+            comparison: None,
+            listed_as: None,
+            is_conditional: false,
+            is_unmarked: false,
+            deleted_job: None,
             kind: None,
             live: None,
             todo: Todo::Nothing,
@@ -169,6 +205,11 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
             );
             item.stop(ManifestReason::ManifestApplyFailed, message, None);
         }
+        if item.problem.is_none()
+            && let Some(message) = item.ignored.mistake()
+        {
+            item.stop(ManifestReason::ManifestApplyFailed, message, None);
+        }
         items.push(item);
     }
     items
@@ -189,33 +230,41 @@ impl Item<'_> {
 
     /// The manifest with the cluster's values in the fields that are left to it.
     pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
-        with_live_values(self.manifest, &self.ignored_fields(), live)
-    }
-
-    /// The fields that are left to the cluster.
-    pub fn ignored_fields(&self) -> BTreeSet<&str> {
-        let scaled = self.is_scaled.then_some(REPLICAS);
         self.ignored
-            .iter()
-            .map(String::as_str)
-            .chain(scaled)
-            .collect()
+            .with_live_values(self.manifest, live, Extent::InManifest)
     }
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.
     pub fn digest(&self) -> Digest {
-        match self.ignored.is_empty() {
-            true => self.manifest.digest,
-            false => Digest::of_json(&json!([self.manifest.digest.to_string(), self.ignored])),
-        }
+        self.ignored.digest(self.manifest.digest)
+    }
+
+    /// Whether an entry of the inventory records that this manifest was applied.
+    pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
+        entry
+            .digest
+            .as_deref()
+            .is_some_and(|digest| self.digest().is(digest) || self.manifest.digest.is(digest))
+            || JobState::recorded(entry, self.manifest).is_some()
+    }
+
+    /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
+    /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
+    pub fn was_applied_to(&self, live: &DynamicObject, facts: &Facts) -> bool {
+        let entry = facts.inventory.get(self.id());
+        has_hash_of(live, self.manifest)
+            || entry
+                .is_some_and(|entry| entry.uid == live.metadata.uid && self.is_recorded_in(entry))
+            || annotation(live, labels::SPEC_HASH)
+                .is_some_and(|hash| manifest_hash(&self.manifest.object).is(hash))
     }
 
     /// Identifies a state of the object together with its desired content.
     pub fn state_of(&self, live: &DynamicObject) -> (String, String) {
         let (uid, version) = state_of(live);
-        match self.ignored.is_empty() {
-            true => (uid, version),
-            false => (uid, format!("{version} {}", self.digest())),
+        match self.ignored.has_rules() {
+            false => (uid, version),
+            true => (uid, format!("{version} {}", self.digest())),
         }
     }
 
@@ -226,16 +275,60 @@ impl Item<'_> {
     /// Its result.
     pub fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
+        let problem = self.problem.clone().or_else(|| self.drift_problem());
+        let available = live
+            .filter(|_| problem.is_none())
+            .map(|live| assess(self.id(), live));
         ManifestOutcome {
             id: self.id().clone(),
             envelope: self.manifest.envelope.clone(),
-            problem: self.problem.clone(),
-            available: live
-                .filter(|_| self.problem.is_none())
-                .map(|live| assess(self.id(), live)),
+            problem,
+            available: available.or(self.deleted_job.map(JobState::availability)),
             generation: live.and_then(|live| live.metadata.generation).unwrap_or(0),
             live: None,
         }
+    }
+
+    /// Drift is a problem only in the result. For the inventory, the manifest was applied.
+    fn drift_problem(&self) -> Option<Problem> {
+        let fields = self
+            .differences()
+            .filter(|_| matches!(self.todo, Todo::KeepDrift(_)))?;
+        Some(Problem {
+            reason: match fields.is_degraded {
+                true => ManifestReason::FoundDriftsInDegradedMode,
+                false => ManifestReason::FoundDrifts,
+            },
+            message: format!(
+                "it has drifted at {}; undo that on the cluster, change the object on the hub, or add the field to \
+                 ignoreDifferences",
+                fields.summary()
+            ),
+        })
+    }
+
+    /// The fields that differ, if it was compared and there are any.
+    pub fn differences(&self) -> Option<&Arc<FieldDiffs>> {
+        let fields = &self.comparison.as_ref()?.fields;
+        (!fields.is_empty()).then_some(fields)
+    }
+
+    /// Its entry for the lists of drifted and differing objects.
+    pub fn object_diff(&self) -> Option<ObjectDiff> {
+        let kind = self.listed_as?;
+        Some(ObjectDiff {
+            fields: match self.live {
+                Some(_) => Arc::clone(self.differences()?),
+                None => Arc::new(FieldDiffs::missing()),
+            },
+            id: self.id().clone(),
+            envelope: self.manifest.envelope.clone(),
+            kind,
+            generation: self
+                .live
+                .as_ref()
+                .map(|live| live.metadata.generation.unwrap_or(0)),
+        })
     }
 
     /// The object on the member after it was applied.
@@ -249,6 +342,8 @@ mod tests {
     use windlass_api::ObjectKey;
     use windlass_api::placement::ApplyStrategy;
     use windlass_render::parent::Parent;
+
+    use serde_json::json;
 
     use super::*;
 

@@ -11,15 +11,19 @@
 //! | [`manifest`], [`object`] | reads objects from a snapshot, and prepares them for sending |
 //! | [`waves`] | the order |
 //! | [`compare`], [`schema`], [`quantity`] | whether a live object contains everything in a manifest |
+//! | [`diff`] | the fields that differ, with their values |
+//! | [`ignored`], `field_path` | fields that are left to the cluster |
+//! | `jobs` | Jobs that run once |
 //! | [`decision`] | what happens to an object: the one table for the hub, components and Runtimes |
 //! | [`takeover`], [`ownership`], [`merge`] | objects that others created, fields that others own |
 //! | [`extract`] | the manifest from which a live object was made |
 //! | [`inventory`] | the objects that were applied or are about to be |
 //! | [`revision`] | the version and placement of these objects, and whether the hub knows them |
 //! | [`availability`], [`report`] | their status |
-//! | [`member`], [`watches`], [`memory`] | the connection, and the state in memory |
+//! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `inspect`, `apply` | one pass |
+//! | [`deliver`], `resolve`, `inspect`, `drift`, `apply` | one pass |
+//! | `report_diff`, [`preview`] | passes that write nothing |
 //! | [`remove`], [`contents`] | removal, and what blocks it |
 //! | [`release`] | releases objects that stay, and checks them afterwards |
 //! | [`claim`] | which hub may write |
@@ -38,12 +42,16 @@ pub mod contents;
 pub mod credentials;
 pub mod decision;
 pub mod deliver;
+pub mod diff;
+mod drift;
 pub mod extract;
+mod field_path;
 pub mod ignored;
 mod inspect;
 pub mod install;
 pub mod inventory;
 mod item;
+mod jobs;
 pub mod member;
 pub mod memory;
 pub mod merge;
@@ -51,14 +59,18 @@ pub mod object;
 pub mod outcome;
 pub mod ownership;
 mod parent;
+pub mod preview;
 mod promised;
 pub mod regroup;
 pub mod release;
 pub mod remove;
 mod remove_work;
 pub mod report;
+mod report_diff;
+mod resolve;
 pub mod schema;
 pub mod takeover;
+mod unmarked;
 pub mod watches;
 pub mod waves;
 

@@ -24,6 +24,7 @@ use crate::claimant::Claimant;
 use crate::memory::Memory;
 use crate::object::{FIELD_MANAGER, state_of_meta};
 use crate::promised::Promised;
+use crate::unmarked::Unmarked;
 use crate::watches::{AT_ONCE, Scope, Wake, Watches};
 
 /// How long to wait for the first list of AppliedWorks before reading a single one.
@@ -52,6 +53,7 @@ pub struct Member {
     pub(crate) concurrency: usize,
     pub(crate) memory: Arc<Memory>,
     pub(crate) watches: Watches,
+    pub(crate) unmarked: Unmarked,
     works: Cache<AppliedWork>,
     /// resourceVersions by UID from answers to this engine's own writes.
     own: Arc<DashMap<String, String>>,
@@ -89,6 +91,7 @@ impl Member {
             writer,
             discovery: Discovery::new(options.client.clone()),
             concurrency: options.concurrency.max(1),
+            unmarked: Unmarked::new(options.client.clone(), Arc::clone(&options.wake)),
             watches: Watches::new(
                 options.client,
                 Scope::placed(),
@@ -109,6 +112,7 @@ impl Member {
     pub fn stop(&self) {
         self.works.stop();
         self.watches.stop();
+        self.unmarked.stop();
     }
 
     /// Whether the AppliedWork of that name records that a desired state was applied completely.

@@ -1,12 +1,16 @@
 //! Facts about objects that are remembered between two passes. Losing them costs only a few more requests.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use windlass_cluster::clock::Instant;
+use windlass_render::differences::FieldDiffs;
 use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
+
+use crate::jobs::JobState;
 
 /// First pause after a failure, or between two reverts of the same change.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -36,6 +40,18 @@ struct State {
     scaled: HashSet<ManifestId>,
     /// From when on an object that is being deleted counts as stuck.
     stuck_from: HashMap<ManifestId, Instant>,
+    /// UID and last state of Jobs whose deletion a watch has reported.
+    deleted_jobs: HashMap<ManifestId, (String, JobState)>,
+    /// The comparisons of each Work's last pass.
+    comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
+}
+
+/// The result of comparing an object with its manifest.
+#[derive(Clone)]
+pub(crate) struct Comparison {
+    /// Digest of everything that the result depends on.
+    pub inputs: Digest,
+    pub fields: Arc<FieldDiffs>,
 }
 
 struct Failure {
@@ -55,6 +71,41 @@ impl Memory {
     /// Whether an object is unchanged since the last apply.
     pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
         self.lock().clean.get(&id.any_version()) == Some(state)
+    }
+
+    /// The last comparison of an object for a Work, if it had the same inputs.
+    pub(crate) fn comparison(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        inputs: Digest,
+    ) -> Option<Comparison> {
+        let memory = self.lock();
+        let last = memory.comparisons.get(work)?.get(id)?;
+        (last.inputs == inputs).then(|| last.clone())
+    }
+
+    /// Replaces the comparisons of a Work.
+    pub(crate) fn set_comparisons(&self, work: &str, all: HashMap<ManifestId, Comparison>) {
+        let mut memory = self.lock();
+        match all.is_empty() {
+            true => memory.comparisons.remove(work),
+            false => memory.comparisons.insert(work.to_owned(), all),
+        };
+    }
+
+    /// Records the state in which a Job was deleted.
+    pub(crate) fn note_deleted_job(&self, id: &ManifestId, uid: String, state: JobState) {
+        self.lock()
+            .deleted_jobs
+            .insert(id.any_version(), (uid, state));
+    }
+
+    /// The state in which the Job with that UID was deleted, if this process saw it.
+    pub(crate) fn deleted_job(&self, id: &ManifestId, uid: &str) -> Option<JobState> {
+        let memory = self.lock();
+        let (known, state) = memory.deleted_jobs.get(&id.any_version())?;
+        (known == uid).then_some(*state)
     }
 
     /// Whether an autoscaler on the cluster had changed an object's replicas at the last check.
@@ -109,6 +160,14 @@ impl Memory {
             backoff.until = now + pause(backoff.count);
         }
         memory.stuck_from.remove(&id);
+        // A Job that has lost its label looks deleted to the watch.
+        if memory
+            .deleted_jobs
+            .get(&id)
+            .is_some_and(|(_, last)| *last == JobState::Unfinished)
+        {
+            memory.deleted_jobs.remove(&id);
+        }
         memory.clean.insert(id, state);
     }
 
@@ -194,11 +253,14 @@ impl Memory {
     /// Forgets everything about an object.
     pub fn erase(&self, id: &ManifestId) {
         self.forget(id);
-        self.lock().revert_backoffs.remove(&id.any_version());
+        let mut memory = self.lock();
+        memory.revert_backoffs.remove(&id.any_version());
+        memory.deleted_jobs.remove(&id.any_version());
     }
 
-    /// Forgets the failures of a deleted Work.
+    /// Forgets the failures and comparisons of a deleted Work.
     pub fn end(&self, work: &str) {
+        self.lock().comparisons.remove(work);
         self.lock().failures.retain(|_, failures| {
             failures.remove(work);
             !failures.is_empty()

@@ -1,11 +1,12 @@
 //! Prepares a manifest for sending, and reads the hub's marks from a live object.
 
+use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
 use windlass_api::work::AppliedWork;
-use windlass_render::manifest::Manifest;
+use windlass_render::manifest::{Manifest, ManifestId};
 
 /// Field manager of every write on a member. KubeFleet's agents use the same one, so the hub still owns what they
 /// have applied.
@@ -99,6 +100,22 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
     serde_json::from_value(Value::Object(object)).ok()
 }
 
+/// The object with the `stringData` of a Secret moved to `data`, as the server stores it.
+pub(crate) fn as_stored(id: &ManifestId, mut object: Value) -> Value {
+    if id.group.is_empty()
+        && id.kind == "Secret"
+        && let Some(fields) = object.as_object_mut()
+        && let Some(Value::Object(texts)) = fields.remove("stringData")
+        && let Some(data) = map_of(fields, "data")
+    {
+        data.extend(texts.into_iter().map(|(key, value)| match value {
+            Value::String(text) => (key, json!(ByteString(text.into_bytes()))),
+            invalid => (key, invalid),
+        }));
+    }
+    object
+}
+
 /// A map inside a map. It is created if it is missing or null.
 fn map_of<'a>(
     parent: &'a mut Map<String, Value>,
@@ -151,6 +168,16 @@ pub fn works_of(live: &DynamicObject) -> impl Iterator<Item = &str> {
 #[must_use]
 pub fn has_hash_of(live: &DynamicObject, manifest: &Manifest) -> bool {
     annotation(live, labels::SPEC_HASH).is_some_and(|hash| manifest.digest.is(hash))
+}
+
+/// Whether an object has the label by which the hub watches it.
+pub(crate) fn has_label(live: &DynamicObject) -> bool {
+    let value = live
+        .metadata
+        .labels
+        .as_ref()
+        .and_then(|all| all.get(labels::PLACED));
+    value.is_some_and(|value| value == labels::PLACED_VALUE)
 }
 
 /// An annotation of an object.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use windlass_api::placement::{ApplyStrategy, IgnoredDifferences};
 use windlass_cluster::ApiError;
+use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
 pub use windlass_render::report::ManifestOutcome;
@@ -37,12 +38,14 @@ pub struct Desired {
 pub struct Outcome {
     /// One per manifest, in order.
     pub manifests: Vec<ManifestOutcome>,
+    /// Objects that have drifted or differ, in order.
+    pub differences: Vec<ObjectDiff>,
     /// Objects that are no longer desired but still exist, with the reason; sorted.
     pub leftovers: Vec<String>,
     /// The leftovers that have existed for a while, or whose deletion the cluster rejects; in order.
     pub stuck: Vec<(ManifestId, String)>,
-    /// Why nothing was changed: push mode does not support a setting of the placement, the cluster is not prepared,
-    /// or the cluster is also in a fleet under another name.
+    /// Why nothing was changed: the cluster is not prepared, another hub manages it,
+    /// or it is also in a fleet under another name.
     pub unsupported: Option<String>,
     /// When to deliver again even if nothing changes.
     pub retry: Option<Duration>,
@@ -51,7 +54,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Whether everything is applied.
+    /// Whether everything is applied; with ReportDiff, whether everything is compared.
     #[must_use]
     pub fn is_applied(&self) -> bool {
         self.error.is_none()

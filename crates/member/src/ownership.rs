@@ -46,8 +46,22 @@ pub fn takeover_fields(
     dead_owners: &BTreeSet<String>,
     manifest: &Value,
 ) -> Option<json_patch::Patch> {
+    takeover_fields_except(live, field_manager, dead_owners, manifest, &BTreeSet::new())
+}
+
+/// As [`takeover_fields`], but the `ignored` managers keep all their fields.
+pub(crate) fn takeover_fields_except(
+    live: &DynamicObject,
+    field_manager: &str,
+    dead_owners: &BTreeSet<String>,
+    manifest: &Value,
+    ignored: &BTreeSet<String>,
+) -> Option<json_patch::Patch> {
     let applied = applied_by(live, field_manager);
-    let entries = moved(live, field_manager, &|_, fields| {
+    let entries = moved(live, field_manager, &|manager, fields| {
+        if ignored.contains(manager) {
+            return Map::new();
+        }
         let mut taken = within(fields, manifest);
         unite(&mut taken, &without(fields, &without(fields, &applied)));
         taken

@@ -55,6 +55,7 @@ impl Member {
         if matches!(step.removal, Removal::Done | Removal::OtherPlacement) {
             self.watches.mirror(work, false);
             self.watches.claim(work, &[]).await;
+            self.unmarked.end(work);
             self.memory.end(work);
             self.remove_work_lock(work);
         }

@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::WhenToTakeOver;
-use windlass_render::manifest::{Manifest, Problem};
+use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::compare::first_difference;
@@ -50,7 +50,16 @@ pub fn check(
     };
     let content = || content(manifest, live);
     match decide(found, DesiredState::Present(policy(apply)), content) {
-        Action::Refuse(why) => Err(problem(why, manifest, live, dead_owners, apply)),
+        Action::Refuse(why) => {
+            let path = first_difference(manifest, live).unwrap_or_default();
+            Err(problem(
+                why,
+                (&manifest.id, &path),
+                live,
+                dead_owners,
+                apply,
+            ))
+        }
         _ => Ok(()),
     }
 }
@@ -78,22 +87,21 @@ pub(crate) fn policy(apply: EffectiveApply) -> Policy {
 }
 
 /// Compares an object that another party created with a manifest.
-pub(crate) fn content(manifest: &Manifest, live: &DynamicObject) -> Content {
+fn content(manifest: &Manifest, live: &DynamicObject) -> Content {
     match first_difference(manifest, live) {
         None => Content::Equal,
         Some(_) => Content::Changed,
     }
 }
 
-/// Explains why an object is not taken over, and what to do.
+/// Explains why an object is not taken over, and what to do. `paths` says where it differs.
 pub(crate) fn problem(
     why: Refusal,
-    manifest: &Manifest,
+    (id, paths): (&ManifestId, &str),
     live: &DynamicObject,
     dead_owners: &BTreeSet<String>,
     apply: EffectiveApply,
 ) -> Problem {
-    let id = &manifest.id;
     let mut reason = ManifestReason::FailedToTakeOver;
     let message = if apply.when_to_take_over == WhenToTakeOver::Never {
         reason = ManifestReason::NotTakenOver;
@@ -111,8 +119,7 @@ pub(crate) fn problem(
                 other.kind, other.name
             ),
             _ => format!(
-                "{id} already exists and differs at {}; make both equal, or set whenToTakeOver to Always",
-                first_difference(manifest, live).unwrap_or_default()
+                "{id} already exists and differs at {paths}; make both equal, or set whenToTakeOver to Always"
             ),
         }
     };

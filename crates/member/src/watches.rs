@@ -20,12 +20,13 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::assess;
 use windlass_render::manifest::ManifestId;
 
+use crate::jobs::JobState;
 use crate::memory::Memory;
 use crate::object::{state_of, works_of};
 
 /// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
 /// blocks nothing.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a change may wait that only has another message for the same state. Some controllers put a counter or a
 /// time into messages. Without the wait, each of their attempts would cause a pass and a write on every cluster.
 const MESSAGE_DELAY: Duration = Duration::from_secs(30);
@@ -67,7 +68,7 @@ impl Scope {
 pub struct Watches {
     client: Client,
     listener: Arc<Listener>,
-    state: Mutex<State>,
+    state: Arc<Mutex<State>>,
 }
 
 /// Receives changes, and wakes the affected owners.
@@ -101,7 +102,7 @@ impl Watches {
                 own: DashMap::new(),
                 mirrors: DashSet::new(),
             }),
-            state: Mutex::default(),
+            state: Arc::default(),
         }
     }
 
@@ -160,9 +161,8 @@ impl Watches {
 
     /// An object with the hub's label; also none if that is unknown.
     pub fn get(&self, kind: &KnownKind, id: &ManifestId) -> Option<Arc<DynamicObject>> {
-        let key = ObjectKey::namespaced(id.namespace.clone().unwrap_or_default(), id.name.clone());
         let cache = self.lock().caches.get(&gvk(kind)).cloned()?;
-        cache.get(&key)
+        cache.get(&key_of(id))
     }
 
     /// Whether changes of a kind are reported.
@@ -198,9 +198,20 @@ impl Watches {
             ..Default::default()
         };
         let listener = Arc::clone(&self.listener);
+        let (state, key) = (Arc::downgrade(&self.state), gvk(kind));
+        let is_listed = move || {
+            state.upgrade().is_none_or(|state| {
+                state
+                    .lock()
+                    .caches
+                    .get(&key)
+                    .is_none_or(Cache::reports_list)
+            })
+        };
         let options = CacheOptions {
             trim: Some(trim as fn(&mut DynamicObject)),
             on_change: Arc::new(move |change: &Change<DynamicObject>| {
+                listener.note_deleted_job(&template, change, &is_listed);
                 listener.handle_change(&template, change);
             }),
             ..Default::default()
@@ -220,6 +231,22 @@ impl Watches {
 }
 
 impl Listener {
+    /// Remembers how a deleted Job has ended. If only a list shows the deletion, it may have finished unseen.
+    fn note_deleted_job(
+        &self,
+        template: &ManifestId,
+        change: &Change<DynamicObject>,
+        is_listed: impl Fn() -> bool,
+    ) {
+        if let (Some(old), None) = (&change.old, &change.new)
+            && let Some(state) = JobState::of(template, old)
+            && (state != JobState::Unfinished || !is_listed())
+        {
+            self.memory
+                .note_deleted_job(&id_in(template, &change.key), state_of(old).0, state);
+        }
+    }
+
     fn handle_change(&self, template: &ManifestId, change: &Change<DynamicObject>) {
         let id = id_in(template, &change.key);
         match &change.new {
@@ -288,12 +315,16 @@ pub(crate) fn is_container(id: &ManifestId) -> bool {
     )
 }
 
-fn gvk(kind: &KnownKind) -> GroupVersionKind {
+pub(crate) fn gvk(kind: &KnownKind) -> GroupVersionKind {
     GroupVersionKind::gvk(
         &kind.resource.group,
         &kind.resource.version,
         &kind.resource.kind,
     )
+}
+
+pub(crate) fn key_of(id: &ManifestId) -> ObjectKey {
+    ObjectKey::namespaced(id.namespace.clone().unwrap_or_default(), id.name.clone())
 }
 
 fn id_in(template: &ManifestId, key: &ObjectKey) -> ManifestId {

@@ -9,13 +9,15 @@ use windlass_api::placement::{
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
-use windlass_api::text::cut;
+use windlass_api::text::{cut, cut_counted};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
 pub const BUDGET: usize = 256 * 1024;
+/// Maximum number of objects in each list.
+pub(crate) const LIMIT: usize = 100;
 /// Bytes that are kept of each message if the lists are too large.
 const MESSAGE: usize = 1024;
 /// Bytes that are kept of each value, and of the path to it, if shorter messages are not enough.
@@ -24,6 +26,13 @@ const VALUE: usize = 256;
 const DIFFERENCES: usize = 16;
 /// Bytes that are kept of a condition's message if something must be added to it.
 const MAX_MESSAGE_BYTES: usize = 8 * 1024;
+
+/// How much the lists lack.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Omitted {
+    pub objects: usize,
+    pub differences: usize,
+}
 
 /// The lists of a binding.
 pub struct Lists<'a> {
@@ -39,6 +48,28 @@ impl Lists<'_> {
     /// Shortens messages, then values, then omits differences and objects, but only as much as [`BUDGET`] requires.
     /// Returns a text about what was omitted, if anything was. The result does not depend on the times in the lists.
     pub fn fit(self) -> Option<String> {
+        self.fit_after(Omitted::default())
+    }
+
+    /// As [`Self::fit`], for lists from which something is omitted already.
+    pub(crate) fn fit_after(self, before: Omitted) -> Option<String> {
+        let surplus = truncate(self.failed) + truncate(self.drifted) + truncate(self.diffed);
+        let more = self.shrink().unwrap_or_default();
+        let counts = [
+            (before.objects + surplus + more.objects, "object(s)"),
+            (before.differences + more.differences, "difference(s)"),
+        ];
+        let counts = counts.into_iter().filter(|(number, _)| *number > 0);
+        let words: Vec<String> = counts
+            .map(|(number, what)| format!("{number} {what}"))
+            .collect();
+        let words = Some(words.join(" and ")).filter(|words| !words.is_empty())?;
+        Some(format!(
+            "{words} omitted from the lists to limit the size of the status"
+        ))
+    }
+
+    fn shrink(self) -> Option<Omitted> {
         let size =
             |lists: &Lists<'_>| size(&*lists.failed) + size(&*lists.drifted) + size(&*lists.diffed);
         if size(&self) <= BUDGET {
@@ -65,16 +96,10 @@ impl Lists<'_> {
             differences += list.len().saturating_sub(DIFFERENCES);
             list.truncate(DIFFERENCES);
         }
-        let objects = self.leave_out();
-        let words: Vec<String> = [(objects, "object(s)"), (differences, "difference(s)")]
-            .into_iter()
-            .filter(|(number, _)| *number > 0)
-            .map(|(number, what)| format!("{number} {what}"))
-            .collect();
-        Some(format!(
-            "{} omitted from the lists to limit the size of the status",
-            words.join(" and ")
-        ))
+        Some(Omitted {
+            objects: self.leave_out(),
+            differences,
+        })
     }
 
     /// Omits the last entry of the largest list until the lists are small enough. Returns the number of omitted
@@ -101,13 +126,15 @@ impl Lists<'_> {
     }
 }
 
-/// Maximum number of listed leftovers.
-const LEFTOVERS: usize = 100;
+/// Returns the number of omitted objects.
+fn truncate<T>(list: &mut Vec<T>) -> usize {
+    list.drain(list.len().min(LIMIT)..).count()
+}
 
 /// Objects that can't be deleted, in the form of a status.
 #[must_use]
 pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacement> {
-    let listed = stuck.iter().take(LEFTOVERS);
+    let listed = stuck.iter().take(LIMIT);
     listed
         .map(|(id, why)| {
             let mut message = why.clone();
@@ -165,7 +192,7 @@ fn cut_difference(difference: &mut PatchDetail) {
         &mut difference.value_in_member,
     ];
     for value in values.into_iter().flatten() {
-        cut(value, VALUE);
+        cut_counted(value, VALUE);
     }
 }
 

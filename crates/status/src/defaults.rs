@@ -53,6 +53,12 @@ impl EffectiveApply {
         matches!(self.type_, ApplyStrategyType::ReportDiff)
     }
 
+    /// Whether changes on the cluster are reported, and not reverted.
+    #[must_use]
+    pub const fn keeps_drift(self) -> bool {
+        matches!(self.when_to_apply, WhenToApply::IfNotDrifted)
+    }
+
     /// The strategy in the form that KubeFleet's hub writes. Go clients omit fields that are false when they write an
     /// object back. Such a field would then disappear, and the object would change.
     #[must_use]

@@ -150,6 +150,42 @@ fn with_finalizers(object: &Value) -> Option<Value> {
     })
 }
 
+/// Whether the key of a label or annotation belongs to Kubernetes or KubeFleet.
+#[must_use]
+pub fn is_reserved(key: &str) -> bool {
+    let domains = ["kubernetes.io/", "k8s.io/", "kubernetes-fleet.io/"];
+    domains.iter().any(|domain| key.contains(domain))
+}
+
+/// The hash that KubeFleet's agent writes on an object when it applies this manifest.
+#[must_use]
+pub fn manifest_hash(manifest: &Value) -> Digest {
+    let unreserved = |field: &str| {
+        let map = manifest["metadata"][field].as_object();
+        let mut map = map.cloned().unwrap_or_default();
+        map.retain(|key, _| !is_reserved(key));
+        map
+    };
+    let mut fields = manifest.as_object().cloned().unwrap_or_default();
+    fields.remove("status");
+    let mut object = Value::Object(fields);
+    object["metadata"] = json!({
+        "labels": unreserved("labels"), "annotations": unreserved("annotations"),
+        "finalizers": [], "managedFields": [], "ownerReferences": [],
+    });
+    for template in [
+        "/spec/template/metadata",
+        "/spec/jobTemplate/spec/template/metadata",
+    ] {
+        if let Some(Value::Object(metadata)) = object.pointer_mut(template) {
+            metadata.remove("creationTimestamp");
+        }
+    }
+    let mut hasher = Sha256::new();
+    write(&mut hasher, &object, Order::Sorted);
+    Digest::of_hash(hasher.finalize().into())
+}
+
 /// Hash of a policy snapshot. It omits the number of PickN, because scaling makes no new snapshot.
 #[must_use]
 pub fn policy_hash(policy: Option<&PlacementPolicy>) -> Digest {

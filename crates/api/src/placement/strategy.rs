@@ -40,6 +40,9 @@ pub struct RolloutStrategy {
 /// Extension: fields of the matching objects that the clusters control.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(extend("x-kubernetes-validations" = [
+    {"rule": "has(self.jsonPointers) || has(self.managedFieldsManagers)",
+     "message": "set jsonPointers, managedFieldsManagers, or both"}]))]
 pub struct IgnoredDifferences {
     /// API group. Defaults to the core group.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -53,8 +56,13 @@ pub struct IgnoredDifferences {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Fields to ignore, as JSON pointers such as /spec/replicas.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1), inner(regex(pattern = "^/")))]
     pub json_pointers: Vec<String>,
+    /// Field managers on the cluster, as in metadata.managedFields. The fields that they own are ignored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1))]
+    pub managed_fields_managers: Vec<String>,
 }
 
 /// Type of the rollout, which determines who drives it.

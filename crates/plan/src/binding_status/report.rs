@@ -7,6 +7,7 @@ use windlass_api::conditions::{
 };
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;
 use windlass_render::report::ManifestOutcome;
@@ -14,8 +15,8 @@ use windlass_status::conditions::{NewCondition, find};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::{BindingInputs, Digest, binding_digest};
 
-use crate::lists;
-use crate::lists::Lists;
+use super::differences;
+use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
 use crate::report_back::ReportBackStatus;
@@ -139,24 +140,35 @@ impl Report<'_> {
         leftovers: &[String],
         stuck: &[(ManifestId, String)],
     ) {
-        self.synced();
-        let reported = report::conditions(manifests, leftovers);
-        let mut failed = reported.failed_placements(self.previous_failures(), self.now);
-        let mut conditions = reported.conditions;
-        let lists = Lists {
-            failed: &mut failed,
-            drifted: &mut Vec::new(),
-            diffed: &mut Vec::new(),
+        self.compared(manifests, &[], leftovers, stuck);
+    }
+
+    /// As [`Self::delivered`], with the objects that have drifted or differ.
+    pub fn compared(
+        &mut self,
+        manifests: &[ManifestOutcome],
+        found: &[ObjectDiff],
+        leftovers: &[String],
+        stuck: &[(ManifestId, String)],
+    ) {
+        let mut reading = Reading::default();
+        let mut omitted = Omitted {
+            objects: 0,
+            differences: found.iter().map(|object| object.fields.omitted).sum(),
         };
-        if let (Some(left_out), Some(last)) = (lists.fit(), conditions.last_mut()) {
-            last.3 = lists::and(&last.3, &left_out);
+        if EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff() {
+            reading.conditions = vec![differences::diff_reported(manifests, found)];
+        } else {
+            let reported = report::conditions(manifests, leftovers);
+            reading.failed = reported.failed_placements(self.previous_failures(), self.now);
+            omitted.objects = reported.failed.len() - reading.failed.len();
+            reading.conditions = reported.conditions;
         }
-        self.status.failed_placements = (!failed.is_empty()).then_some(failed);
+        differences::add(&mut reading, found, self.binding.status.as_ref(), self.now);
+        reading.fit(omitted);
+        self.reading(reading, &[]);
         let stuck = lists::leftovers(stuck);
         self.status.leftover_placements = (!stuck.is_empty()).then_some(stuck);
-        for (stage, status, reason, message) in conditions {
-            self.condition(stage, status, reason, message);
-        }
     }
 
     /// The cluster has reached the desired state, as a preview assumes.
@@ -221,7 +233,7 @@ pub fn ignored(placement: &Placement) -> Vec<IgnoredDifferences> {
 }
 
 impl Report<'_> {
-    /// What the agent reported.
+    /// What the agent, or the hub itself, has found on the cluster.
     pub fn reading(&mut self, mut reading: Reading, refused: &[ManifestOutcome]) {
         let refused = report::conditions(refused, &[]);
         reading.refuse(refused.failed_placements(self.previous_failures(), self.now));

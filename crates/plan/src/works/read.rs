@@ -22,18 +22,17 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{BindingReason as Reason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, EnvelopeIdentifier, FailedResourcePlacement,
-    ResourceIdentifier,
+    PatchDetail, ResourceIdentifier,
 };
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
+use windlass_render::differences::redact;
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;
 use super::plan::envelope_of;
 use crate::lists;
-use crate::lists::Lists;
+use crate::lists::{LIMIT, Lists, Omitted};
 
-/// Maximum number of listed objects.
-const LIMIT: usize = 100;
 /// Reasons with which agents report that they can't track availability.
 const UNTRACKED: [&str; 2] = [
     "WorkNotTrackable",
@@ -104,17 +103,7 @@ pub fn read(seen: &[Seen<'_>], report_diff: bool) -> Reading {
         read_applied(seen)
     };
     // The lists are cut only here, so that the result does not depend on the order of the Works.
-    reading.failed.truncate(LIMIT);
-    reading.drifted.truncate(LIMIT);
-    reading.diffed.truncate(LIMIT);
-    let lists = Lists {
-        failed: &mut reading.failed,
-        drifted: &mut reading.drifted,
-        diffed: &mut reading.diffed,
-    };
-    if let (Some(left_out), Some(last)) = (lists.fit(), reading.conditions.last_mut()) {
-        last.3 = lists::and(&last.3, &left_out);
-    }
+    reading.fit(Omitted::default());
     reading
 }
 
@@ -225,17 +214,46 @@ fn read_diffs(seen: &[Seen<'_>]) -> Reading {
             (Status::False, Reason::DiffReportInProgress, message)
         } else {
             reading.diffed = diffed(seen);
-            let message = match reading.diffed.len() {
-                0 => "Nothing differs".to_owned(),
-                number => format!("{number} object(s) differ"),
-            };
+            let message = diffs_message(reading.diffed.len());
             (Status::True, Reason::AllWorkHaveDiffReported, message)
         };
     reading.add_condition(Stage::DiffReported, status, reason, message);
     reading
 }
 
+/// The message of DiffReported True.
+pub(crate) fn diffs_message(objects: usize) -> String {
+    match objects {
+        0 => "Nothing differs".to_owned(),
+        number => format!("{number} object(s) differ"),
+    }
+}
+
+/// An agent's differences without the values of Secrets. The hub does not rely on the agent for that.
+fn redacted(
+    id: &ResourceIdentifier,
+    details: Option<&Vec<PatchDetail>>,
+) -> Option<Vec<PatchDetail>> {
+    let mut details = details?.clone();
+    for detail in &mut details {
+        redact(id.group.as_deref().unwrap_or_default(), &id.kind, detail);
+    }
+    Some(details)
+}
+
 impl Reading {
+    /// Limits the lists. The last condition says how much is omitted, including what was `omitted` before.
+    pub(crate) fn fit(&mut self, omitted: Omitted) {
+        let lists = Lists {
+            failed: &mut self.failed,
+            drifted: &mut self.drifted,
+            diffed: &mut self.diffed,
+        };
+        if let (Some(text), Some(last)) = (lists.fit_after(omitted), self.conditions.last_mut()) {
+            last.3 = lists::and(&last.3, &text);
+        }
+    }
+
     /// Adds objects that the hub did not send to agents.
     pub fn refuse(&mut self, refused: Vec<FailedResourcePlacement>) {
         if refused.is_empty() {
@@ -366,11 +384,11 @@ fn drifted(seen: &[Seen<'_>]) -> Vec<DriftedResourcePlacement> {
     collect(seen, |identifier, manifest| {
         let details = manifest.drift_details.as_ref()?;
         Some(DriftedResourcePlacement {
+            observed_drifts: redacted(&identifier, details.observed_drifts.as_ref()),
             identifier,
             observation_time: details.observation_time.clone(),
             target_cluster_observed_generation: details.observed_in_member_cluster_generation,
             first_drifted_observed_time: details.first_drifted_observed_time.clone(),
-            observed_drifts: details.observed_drifts.clone(),
         })
     })
 }
@@ -379,11 +397,11 @@ fn diffed(seen: &[Seen<'_>]) -> Vec<DiffedResourcePlacement> {
     collect(seen, |identifier, manifest| {
         let details = manifest.diff_details.as_ref()?;
         Some(DiffedResourcePlacement {
+            observed_diffs: redacted(&identifier, details.observed_diffs.as_ref()),
             identifier,
             observation_time: details.observation_time.clone(),
             target_cluster_observed_generation: details.observed_in_member_cluster_generation,
             first_diffed_observed_time: details.first_diffed_observed_time.clone(),
-            observed_diffs: details.observed_diffs.clone(),
         })
     })
 }

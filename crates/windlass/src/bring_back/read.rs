@@ -97,6 +97,8 @@ fn object_of(
         || entry
             .digest
             .as_deref()
+            // The digest of a Job may be followed by its state.
+            .and_then(|record| record.split('/').next())
             .is_none_or(|digest| Digest::of_json(&manifest).is(digest));
     if !is_exact {
         return Err(changed);

@@ -1,0 +1,160 @@
+//! What differs on a cluster, and what a delivery would do there. This sends only reads and dry runs.
+
+use futures::FutureExt;
+use serde_json::Value;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::work::{AppliedResourceMeta, Origin};
+use windlass_cluster::ApiError;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::revision::{Record, Revision};
+
+use crate::apply::explain;
+use crate::diff::comparable;
+use crate::drift::Against;
+use crate::inventory::id_of;
+use crate::item::{Facts, Item, Todo, items};
+use crate::member::{Member, gvk_of};
+use crate::object::{as_json, is_managed_by_us_only, is_owned_by};
+use crate::outcome::Desired;
+
+/// What a preview answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// How objects differ from their manifests. Of the apply strategy, only the comparisonOption counts.
+    Differences,
+    /// What a delivery with the apply strategy would do.
+    Delivery,
+}
+
+/// One object of a preview. Both versions are in [`comparable`] form, and contain the values of Secrets.
+#[derive(Clone, Default)]
+pub struct ObjectPreview {
+    /// The object.
+    pub id: ManifestId,
+    /// The cluster's version; none if it is missing.
+    pub member: Option<Value>,
+    /// The hub's version; none if the object would be deleted.
+    pub hub: Option<Value>,
+    /// A delivery would take it over.
+    pub is_takeover: bool,
+    /// Why it can't be compared, or why a delivery would not apply it.
+    pub problem: Option<String>,
+}
+
+impl Member {
+    /// Answers a question about the placement with that UID. Objects that need nothing may have neither version.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    pub async fn preview(
+        &self,
+        desired: &Desired,
+        placement_uid: &str,
+        question: Question,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
+        let revision = Revision {
+            placement_uid: placement_uid.to_owned(),
+            ..Revision::default()
+        };
+        let facts = Facts::new(desired, Some(revision), self.work_or_empty(desired).await?);
+        let mut items = items(desired);
+        match question {
+            Question::Differences => self.read_all(&mut items, &facts).await?,
+            Question::Delivery => {
+                self.resolve(&mut items, &facts).await?;
+                self.inspect(&mut items, &facts).await?;
+                self.leave_to_autoscalers(&mut items, &facts).await;
+            }
+        }
+        self.rule_out_outage(&mut items).await?;
+        let requests = items
+            .iter()
+            .map(|item| self.preview_item(item, &facts, question).boxed());
+        let mut objects = self.all(requests.collect()).await;
+        let record = Record::of(&facts.work);
+        if !record.is_taking
+            && record
+                .revision
+                .is_none_or(|known| known.placement_uid == placement_uid)
+        {
+            for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
+                objects.extend(self.preview_surplus(&entry, &facts).await?);
+            }
+        }
+        Ok(objects)
+    }
+
+    async fn preview_item(
+        &self,
+        item: &Item<'_>,
+        facts: &Facts,
+        question: Question,
+    ) -> ObjectPreview {
+        let problem = item.outcome().problem;
+        let waits = problem
+            .as_ref()
+            .is_some_and(|problem| problem.reason == ManifestReason::PreparingToProcess);
+        let mut object = ObjectPreview {
+            id: item.id().clone(),
+            // An object that waits for its kind is created after the CustomResourceDefinition.
+            problem: problem
+                .filter(|_| !waits || item.kind.is_some())
+                .map(|problem| problem.message),
+            ..ObjectPreview::default()
+        };
+        if object.problem.is_some() || item.deleted_job.is_some() {
+            return object;
+        }
+        let Some(live) = &item.live else {
+            object.hub = Some(comparable(item.manifest, &item.manifest.object));
+            return object;
+        };
+        let against = match (question, &item.todo) {
+            (Question::Differences, _) => facts.apply.comparison.into(),
+            (Question::Delivery, Todo::Apply(basis)) => {
+                object.is_takeover = basis.note == Some(Origin::Adopted);
+                Against::DryRun {
+                    force: facts.takes_fields() || is_managed_by_us_only(live),
+                }
+            }
+            (Question::Delivery, _) => return object,
+        };
+        let error = match self.sides(item, live, against).await {
+            Ok(sides) => {
+                (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
+                sides.rejection.filter(|_| question == Question::Delivery)
+            }
+            Err(error) => Some(error),
+        };
+        object.problem = error.map(|error| explain(item.id(), &error));
+        object
+    }
+
+    /// An object that has left the placement, if the hub would delete it. Adopted and shared objects stay.
+    async fn preview_surplus(
+        &self,
+        entry: &AppliedResourceMeta,
+        facts: &Facts,
+    ) -> Result<Option<ObjectPreview>, ApiError> {
+        let id = id_of(entry);
+        let kind = self.discovery.kind(&gvk_of(&id)).await?;
+        let Some(kind) = kind.filter(|_| entry.origin != Some(Origin::Adopted)) else {
+            return Ok(None);
+        };
+        let live = self
+            .writer
+            .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
+        let live = live.await?.filter(|live| {
+            is_owned_by(live, &facts.work_uid)
+                && live.metadata.owner_references.iter().flatten().count() == 1
+        });
+        Ok(live.map(|live| {
+            let live = Manifest::of_snapshot(as_json(&live));
+            ObjectPreview {
+                id,
+                member: Some(comparable(&live, &live.object)),
+                ..ObjectPreview::default()
+            }
+        }))
+    }
+}

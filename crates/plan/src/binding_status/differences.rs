@@ -1,0 +1,104 @@
+//! Drift and differences that the hub has found itself, in a binding's status.
+//!
+//! The status is the only record of when a difference was first seen, so that time survives a restart.
+
+use windlass_api::Time;
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::placement::{
+    DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
+};
+use windlass_render::differences::{DiffKind, ObjectDiff};
+use windlass_render::report::ManifestOutcome;
+
+use crate::identifier::identifier_of;
+use crate::works::read::{Reading, diffs_message};
+
+/// The condition DiffReported.
+pub(super) fn diff_reported(
+    manifests: &[ManifestOutcome],
+    differences: &[ObjectDiff],
+) -> (Stage, Status, BindingReason, String) {
+    let failed = manifests
+        .iter()
+        .filter_map(|of| Some((&of.id, &of.problem.as_ref()?.message)));
+    let (status, reason, message) = match failed.clone().min() {
+        None => (
+            Status::True,
+            BindingReason::AllWorkHaveDiffReported,
+            diffs_message(differences.len()),
+        ),
+        Some((id, why)) => (
+            Status::False,
+            BindingReason::NotAllWorkHaveDiffReported,
+            format!(
+                "{} object(s) are not compared; the first is {id}: {why}",
+                failed.count()
+            ),
+        ),
+    };
+    (Stage::DiffReported, status, reason, message)
+}
+
+/// Adds the objects to the lists, sorted. `before` is the current status of the binding.
+pub(super) fn add(
+    reading: &mut Reading,
+    differences: &[ObjectDiff],
+    before: Option<&BindingStatus>,
+    now: jiff::Timestamp,
+) {
+    // The API server stores whole seconds.
+    let now = Time(jiff::Timestamp::from_second(now.as_second()).unwrap_or(now));
+    for object in differences {
+        let identifier = ResourceIdentifier {
+            envelope: object.envelope.as_deref().cloned(),
+            ..identifier_of(&object.id)
+        };
+        let first = before.and_then(|before| first_seen(before, object.kind, &identifier));
+        let first = first.unwrap_or(&now).clone();
+        let fields = Some(object.fields.listed.clone());
+        match object.kind {
+            DiffKind::Drift => reading.drifted.push(DriftedResourcePlacement {
+                identifier,
+                observation_time: now.clone(),
+                target_cluster_observed_generation: object.generation.unwrap_or(0),
+                first_drifted_observed_time: first,
+                observed_drifts: fields,
+            }),
+            DiffKind::Diff => reading.diffed.push(DiffedResourcePlacement {
+                identifier,
+                observation_time: now.clone(),
+                target_cluster_observed_generation: object.generation,
+                first_diffed_observed_time: first,
+                observed_diffs: fields,
+            }),
+        }
+    }
+    reading
+        .drifted
+        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
+    reading
+        .diffed
+        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
+}
+
+fn first_seen<'a>(
+    before: &'a BindingStatus,
+    kind: DiffKind,
+    id: &ResourceIdentifier,
+) -> Option<&'a Time> {
+    let mut drifted = before.drifted_placements.iter().flatten();
+    let mut diffed = before.diffed_placements.iter().flatten();
+    Some(match kind {
+        DiffKind::Drift => {
+            &drifted
+                .find(|old| old.identifier == *id)?
+                .first_drifted_observed_time
+        }
+        DiffKind::Diff => {
+            &diffed
+                .find(|old| old.identifier == *id)?
+                .first_diffed_observed_time
+        }
+    })
+}
