@@ -19,6 +19,25 @@ use windlass_status::duration;
 /// What a command failed with, in words for a person.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
 
+/// Ends a command with an exit code that has a meaning of its own.
+#[derive(Debug)]
+pub struct Exit {
+    pub code: u8,
+    /// The error to print, if there is one.
+    pub cause: Option<Failure>,
+}
+
+impl std::fmt::Display for Exit {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.cause {
+            Some(cause) => cause.fmt(f),
+            None => write!(f, "exit code {}", self.code),
+        }
+    }
+}
+
+impl std::error::Error for Exit {}
+
 /// How often a change is tried again that met somebody else's.
 const TRIES: usize = 5;
 

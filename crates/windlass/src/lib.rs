@@ -2,9 +2,11 @@
 
 mod bring_back;
 mod cli;
+mod comparison;
 mod convert;
 mod crds;
 mod demo;
+mod diff;
 mod drain;
 mod election;
 mod endpoint;
@@ -51,6 +53,8 @@ enum Command {
     Crds(crds::Args),
     /// Try Windlass: a hub and simulated clusters in one process, with an app on them.
     Demo(demo::Args),
+    /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
+    Diff(diff::Args),
     /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it.
     Drain(drain::Args),
     /// Run the hub.
@@ -85,6 +89,7 @@ impl Command {
             Self::Convert(args) => convert::run(&args),
             Self::Crds(args) => crds::run(&args),
             Self::Demo(args) => demo::run(args).await,
+            Self::Diff(args) => diff::run(args).await,
             Self::Drain(args) => drain::run(args).await,
             Self::Hub(args) => hub::run(*args).await,
             Self::Join(args) => join::run(args).await,
@@ -134,8 +139,11 @@ pub fn main() -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("windlass: {error}");
-            ExitCode::FAILURE
+            let exit = error.downcast_ref::<cli::Exit>();
+            if exit.is_none_or(|exit| exit.cause.is_some()) {
+                eprintln!("windlass: {error}");
+            }
+            exit.map_or(ExitCode::FAILURE, |exit| exit.code.into())
         }
     }
 }

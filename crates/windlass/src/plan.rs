@@ -2,6 +2,7 @@
 
 mod ending;
 mod proposal;
+mod switch;
 mod text;
 
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ use crate::placeable::Placeable;
   windlass plan web --set spec.policy.numberOfClusters=5
   windlass plan web -n team -f changed.yaml -o json
 
-The command only reads. It does not check rules that only the API server can check; for these, use
+The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
 pub struct Args {
     /// Name of an existing placement; not needed with --file.
@@ -73,6 +74,9 @@ enum Output {
 struct Report<'a> {
     #[serde(flatten)]
     preview: &'a Preview,
+    /// What a switch from ReportDiff to an apply does on each cluster.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    switch_to_apply: &'a [switch::Switch],
     /// What was passed over in the manifest.
     warnings: &'a [String],
     /// Requests that were sent to the hub, by verb.
@@ -110,11 +114,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         decided.leave_out_manifests();
     }
     let undecided = preview.decided.is_none() && preview.deleting.is_none();
+    let switches = match preview.decided {
+        Some(_) => switch::read(&client, &live).await?,
+        None => Vec::new(),
+    };
     cli::print(&match args.output {
-        Output::Table => text::of(&preview, &made.warnings, args.all),
+        Output::Table => text::of(&preview, &made.warnings, args.all) + &switch::text(&switches),
         Output::Json => {
             serde_json::to_string_pretty(&Report {
                 preview: &preview,
+                switch_to_apply: &switches,
                 warnings: &made.warnings,
                 requests: requests(&registry),
             })? + "\n"
@@ -127,7 +136,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// A client that only reads, on what is known to be a hub.
-async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failure> {
+pub async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failure> {
     let options = ConnectOptions::new("hub").reading();
     let requests = RequestCounter::new(registry)?;
     let client = connect(kubeconfig.read()?, &options, &requests).await?;
@@ -135,7 +144,8 @@ async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failu
     Ok(client)
 }
 
-async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
+/// The placement with that key, if there is one.
+pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
     found.map_err(|error| api_failure("reading the placement", &error))

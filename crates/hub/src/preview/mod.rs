@@ -21,7 +21,7 @@ use serde::Serialize;
 use serde_json::Value;
 use windlass_aggregator::{Scheduling, StatusForm};
 use windlass_api::Condition;
-use windlass_api::binding::BindingState;
+use windlass_api::binding::{BindingState, BindingStatus};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -37,11 +37,13 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
+use windlass_status::freshness::lag;
 
 pub use self::deleting::{Deleting, Leaving, Outcome};
 pub use self::live::{Proposal, read};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
+pub use self::variants::Rendered;
 use windlass_plan::placement::picture::Picture;
 
 use crate::caches::overrides::without_effect::Meant;
@@ -259,6 +261,43 @@ pub fn preview(live: &HubState, now: Timestamp) -> Preview {
         scheduled: condition,
         decided,
     }
+}
+
+/// What a cluster has when the rollout is complete.
+pub struct Target {
+    /// Its manifests.
+    pub manifests: Rendered,
+    /// The status of its binding, if that is about these manifests.
+    pub status: Option<BindingStatus>,
+}
+
+/// The target of each selected cluster, by name.
+///
+/// # Errors
+/// Why the selected resources are unknown.
+pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
+    let selection = live.selection.as_ref()?;
+    let picture = &live.picture;
+    let plan = plan::plan(picture);
+    let content = variants::content(live, &plan.latest, selection);
+    let current = picture.bindings.iter().filter(|binding| {
+        let mut latest = binding.spec.clone();
+        latest.resource_snapshot_name.clone_from(&plan.latest.name);
+        picture.overrides.lists(&binding.spec).set(&mut latest);
+        latest == binding.spec
+            && lag(binding) == 0
+            && !picture.unreachable.contains(&latest.target_cluster)
+    });
+    let current: BTreeMap<_, _> = current
+        .map(|binding| (&binding.spec.target_cluster, binding))
+        .collect();
+    let all = variants::by_cluster(live, &plan.schedule, &content).map(|(cluster, manifests)| {
+        let status = current
+            .get(cluster)
+            .and_then(|binding| binding.status.clone());
+        (cluster.clone(), Target { manifests, status })
+    });
+    Ok(all.collect())
 }
 
 fn decide(

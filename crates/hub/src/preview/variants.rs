@@ -21,8 +21,15 @@ use super::{Fault, HubState, Resource, Variant};
 /// Determines whether two clusters get the same.
 type Form = Result<Vec<Digest>, Refusal>;
 
-/// What the selected clusters get. Clusters that get the same are grouped, in the order of their first one.
-pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec<Variant> {
+/// What one cluster gets, or why it gets nothing new.
+pub type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
+
+/// What each selected cluster gets.
+pub(super) fn by_cluster<'a>(
+    live: &'a HubState,
+    schedule: &'a Schedule,
+    content: &'a Content,
+) -> impl Iterator<Item = (&'a String, Rendered)> {
     let labels: BTreeMap<String, &BTreeMap<String, String>> = live
         .picture
         .clusters
@@ -30,9 +37,7 @@ pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec
         .map(|cluster| (cluster.name_any(), cluster.labels()))
         .collect();
     let none = BTreeMap::new();
-    let mut variants: Vec<Variant> = Vec::new();
-    let mut known: BTreeMap<Form, usize> = BTreeMap::new();
-    for decision in &schedule.selected {
+    schedule.selected.iter().map(move |decision| {
         let cluster = &decision.cluster_name;
         let mut spec = BindingSpec {
             target_cluster: cluster.clone(),
@@ -42,7 +47,18 @@ pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec
         let versions = live.picture.overrides.versions(&spec);
         let labels = labels.get(cluster).copied().unwrap_or(&none);
         let confinement = live.filter.confinement();
-        let rendered = render::manifests(content, &versions, cluster, labels, confinement);
+        (
+            cluster,
+            render::manifests(content, &versions, cluster, labels, confinement),
+        )
+    })
+}
+
+/// What the selected clusters get. Clusters that get the same are grouped, in the order of their first one.
+pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec<Variant> {
+    let mut variants: Vec<Variant> = Vec::new();
+    let mut known: BTreeMap<Form, usize> = BTreeMap::new();
+    for (cluster, rendered) in by_cluster(live, schedule, content) {
         let form = match &rendered {
             Ok(manifests) => Ok(manifests.iter().map(|manifest| manifest.digest).collect()),
             Err(refusal) => Err(refusal.clone()),
@@ -74,11 +90,7 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
     }
 }
 
-fn variant(
-    cluster: &str,
-    content: &Content,
-    rendered: Result<Arc<[Arc<Manifest>]>, Refusal>,
-) -> Variant {
+fn variant(cluster: &str, content: &Content, rendered: Rendered) -> Variant {
     let mut variant = Variant {
         clusters: vec![cluster.to_owned()],
         resources: Vec::new(),

@@ -147,8 +147,11 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
             |running| cells([&running.waiting(now), &running.times_out(now)]),
         ));
     }
-    let shows_message =
-        |shown: &&Condition| shown.status != "True" || shown.message.contains(SCALED_TO_ZERO);
+    let shows_message = |shown: &&Condition| {
+        shown.status != "True"
+            || shown.type_ == Stage::DiffReported.as_str()
+            || shown.message.contains(SCALED_TO_ZERO)
+    };
     let message = shown
         .filter(shows_message)
         .map(|shown| line(&shown.message));
@@ -157,7 +160,11 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
         0 => format!("not deleted yet: {}", line(&first.message)),
         more => format!("not deleted yet: {}, and {more} more", line(&first.message)),
     });
-    let reported: Vec<String> = message.into_iter().chain(left).collect();
+    let drifted = entry.drifted_placements.as_ref().map(Vec::len);
+    let drifted = drifted
+        .filter(|number| *number > 0)
+        .map(|number| format!("{number} object(s) have drifted"));
+    let reported: Vec<String> = message.into_iter().chain(drifted).chain(left).collect();
     row.push(reported.join("; "));
     row
 }

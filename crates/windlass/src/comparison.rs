@@ -1,0 +1,157 @@
+//! Compares the clusters of a placement with the hub's latest content, for `windlass diff` and `windlass plan`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::{FutureExt, Stream, StreamExt, stream};
+use kube::{Client, ResourceExt};
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::Stage;
+use windlass_api::placement::{PatchDetail, ResourceIdentifier};
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, names};
+use windlass_cluster::{ApiError, Gate};
+use windlass_hub::preview::Target;
+use windlass_member::preview::{ObjectPreview, Question};
+use windlass_member::{Desired, Member, MemberOptions};
+use windlass_plan::binding_status::report::ignored;
+use windlass_plan::placement::bindings::apply_strategy;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::render::Refusal;
+use windlass_plan::works::names as works;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::conditions::is_true;
+use windlass_status::digest::Digest;
+
+use crate::members::{Members, Use, unanswered};
+
+/// Clusters that are compared at the same time.
+const CLUSTERS_AT_ONCE: usize = 16;
+/// Parallel requests to one cluster.
+const REQUESTS_AT_ONCE: usize = 8;
+
+/// What to compare, and how to reach the clusters.
+pub struct Comparison<'a> {
+    pub placement: &'a Placement,
+    pub question: Question,
+    pub members: Members,
+    /// A client to use instead of the hub's credentials.
+    pub member: Option<Client>,
+}
+
+/// The result for one cluster.
+#[derive(Default)]
+pub struct Compared {
+    pub cluster: String,
+    /// What the cluster itself has answered.
+    pub objects: Vec<ObjectPreview>,
+    /// What its status lists, if the user has no credentials for it.
+    pub reported: Vec<(ManifestId, Vec<PatchDetail>)>,
+    /// Why the result may be incomplete.
+    pub error: Option<String>,
+}
+
+impl Comparison<'_> {
+    /// The results, by the name of the cluster.
+    pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
+        // Boxed, because the compiler can't prove that a stream of borrowing futures can move between threads.
+        let each = targets
+            .into_iter()
+            .map(|(cluster, target)| self.one(cluster, target).boxed());
+        stream::iter(each.collect::<Vec<_>>()).buffered(CLUSTERS_AT_ONCE)
+    }
+
+    async fn one(&self, cluster: String, target: Target) -> Compared {
+        let client = match &self.member {
+            Some(client) => Ok(client.clone()),
+            None => self.members.connect(&cluster, Use::Read).await,
+        };
+        let answer = match (target.manifests, client) {
+            (Err(Refusal::Override(why) | Refusal::Content(why)), _) => Err(why),
+            (Ok(_), Err(why)) => return reported(cluster, target.status.unwrap_or_default(), &why),
+            (Ok(manifests), Ok(client)) => {
+                let answer = self.ask(&cluster, client, manifests).await;
+                answer.map_err(|error| unanswered(&cluster, &error))
+            }
+        };
+        Compared {
+            cluster,
+            error: answer.as_ref().err().cloned(),
+            objects: answer.unwrap_or_default(),
+            reported: Vec::new(),
+        }
+    }
+
+    async fn ask(
+        &self,
+        cluster: &str,
+        client: Client,
+        manifests: Arc<[Arc<Manifest>]>,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
+        let member = Member::start(MemberOptions {
+            cluster: cluster.to_owned(),
+            client,
+            gate: Gate::default(),
+            wake: Arc::new(|_, _| {}),
+            concurrency: REQUESTS_AT_ONCE,
+        });
+        let placement = self.placement;
+        let parent = works::parent(ObjectKey::of(placement), |_| false);
+        let answer = async {
+            let desired = Desired {
+                work_name: member.work_name(&parent).await?,
+                parent,
+                work_namespace: names::member_namespace(cluster),
+                digest: Digest::of_bytes(b"preview"),
+                strategy: apply_strategy(placement.spec.strategy.as_ref()),
+                mirror: false,
+                ignored: ignored(placement),
+                is_protected: is_protected(placement),
+                manifests,
+            };
+            member
+                .preview(
+                    &desired,
+                    &placement.uid().unwrap_or_default(),
+                    self.question,
+                )
+                .await
+        };
+        let answer = answer.await;
+        member.stop();
+        answer
+    }
+}
+
+/// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
+fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
+    let is_complete = is_true(
+        status.conditions.as_deref().unwrap_or_default(),
+        Stage::DiffReported.as_str(),
+    );
+    let drifted = status.drifted_placements.into_iter().flatten();
+    let diffed = status.diffed_placements.into_iter().flatten();
+    let all = drifted
+        .map(|of| (of.identifier, of.observed_drifts))
+        .chain(diffed.map(|of| (of.identifier, of.observed_diffs)));
+    Compared {
+        reported: all
+            .map(|(id, fields)| (id_of(id), fields.unwrap_or_default()))
+            .collect(),
+        error: (!is_complete).then(|| {
+            format!("{why}; run windlass diff with --cluster {cluster} --member-kubeconfig FILE")
+        }),
+        objects: Vec::new(),
+        cluster,
+    }
+}
+
+fn id_of(id: ResourceIdentifier) -> ManifestId {
+    ManifestId {
+        group: id.group.unwrap_or_default(),
+        version: id.version,
+        kind: id.kind,
+        namespace: id.namespace,
+        name: id.name,
+    }
+}
