@@ -22,11 +22,11 @@ mod waiting;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use self::simulated::Simulated;
 pub use process::HubProcess;
-pub use waiting::{eventually, within};
+pub use waiting::{eventually, unchanged_for, within};
 
 /// At rest is who has written nothing for so long.
 const QUIET: Duration = Duration::from_secs(4);
@@ -469,15 +469,7 @@ impl Fleet {
             let all = self.writes();
             all.into_iter().filter(|line| counts(line)).collect()
         };
-        let mut seen = (writes(), Instant::now());
-        eventually("the hub is at rest", || {
-            let now = writes();
-            if now != seen.0 {
-                seen = (now, Instant::now());
-            }
-            seen.1.elapsed() >= QUIET
-        });
-        seen.0
+        unchanged_for(QUIET, writes)
     }
 
     /// What kubectl reads, empty when there is no such object, kind or entry. Who waits and gets no answer asks

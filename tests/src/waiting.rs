@@ -16,6 +16,22 @@ pub fn eventually(what: &str, holds: impl FnMut() -> bool) {
     within(Duration::from_secs(60), what, holds);
 }
 
+/// Waits until the hub's counts have not changed for a while, and returns them.
+///
+/// # Panics
+/// When they keep changing for a minute.
+pub fn unchanged_for<T: PartialEq>(quiet: Duration, counts: impl Fn() -> T) -> T {
+    let mut seen = (counts(), Instant::now());
+    eventually("the hub is at rest", || {
+        let now = counts();
+        if now != seen.0 {
+            seen = (now, Instant::now());
+        }
+        seen.1.elapsed() >= quiet
+    });
+    seen.0
+}
+
 /// Waits until something holds. A look in which a question could not be answered does not count.
 ///
 /// # Panics

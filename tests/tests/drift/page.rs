@@ -1,0 +1,87 @@
+//! Runs the commands of docs/take-over-an-app.md.
+
+use windlass_tests::pages::commands;
+use windlass_tests::{Fleet, condition, eventually, root};
+
+use crate::app::{prints, shell};
+
+pub const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
+
+/// UIDs of the Pods on a member, once all run that image.
+fn pods(fleet: &Fleet, member: &str, number: usize, image: &str) -> String {
+    let images = vec![image; number].join(" ");
+    eventually(&format!("{member} runs {images}"), || {
+        fleet.get(
+            member,
+            "pods -n web",
+            "{.items[*].spec.containers[0].image}",
+        ) == images
+    });
+    fleet.get(member, "pods -n web", "{.items[*].metadata.uid}")
+}
+
+pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
+    let app = std::fs::read_to_string(root().join("docs/examples/app.yaml")).unwrap();
+    let variants = [
+        app.clone(),
+        app.replace("replicas: 3", "replicas: 5")
+            .replace("web:1", "web:1-fips"),
+        app.replace("web:1", "web:0"),
+    ];
+    for (member, app) in MEMBERS.iter().zip(&variants) {
+        fleet.try_kubectl(member, "apply -f -", Some(app)).unwrap();
+    }
+    let untouched = || {
+        [
+            pods(fleet, "member-1", 3, "example/web:1"),
+            pods(fleet, "member-2", 5, "example/web:1-fips"),
+        ]
+    };
+    let before = untouched();
+    let differing = |names: &str| {
+        eventually(&format!("the status lists {names}"), || {
+            let path =
+                "{.status.placementStatuses[*].diffedPlacements[*].observedDiffs[*].valueInMember}";
+            condition(fleet, "web", "DiffReported", "status") == "True"
+                && fleet.get("hub", "crp web", path) == names
+        });
+    };
+    let mut commands = commands("take-over-an-app.md").into_iter();
+    let mut next =
+        |code: i32, parts: &[&str]| prints(fleet, &commands.next().unwrap(), code, parts);
+
+    next(0, &["deployment.apps/app"]);
+    next(0, &["web serverside-applied"]);
+    differing("5 example/web:1-fips example/web:0");
+    next(0, &["Nothing differs", "1 object(s) differ"]);
+    let diff = next(
+        1,
+        &["- replicas: 5 + replicas: 3", "- - image: example/web:0"],
+    );
+    assert!(!diff.contains("member-1"));
+
+    next(0, &["labeled"]);
+    next(0, &["resourceoverride"]);
+    differing("example/web:0");
+    assert_eq!(next(0, &[]), "");
+
+    let restart = "member-3 Deployment web/app take over /spec/template/spec/containers/0/image; restarts Pods";
+    let plan = next(
+        0,
+        &[restart, "member-2 4 object(s) take over no field changes"],
+    );
+    assert_eq!(plan.matches("restarts Pods").count(), 1);
+    for member in MEMBERS {
+        assert_eq!(
+            fleet.get(member, "appliedworks", "{.items[*].metadata.name}"),
+            ""
+        );
+    }
+
+    next(0, &["web serverside-applied"]);
+    next(0, &["condition met"]);
+    assert_eq!(commands.next(), None);
+    pods(fleet, "member-3", 3, "example/web:1");
+    assert_eq!(untouched(), before);
+    assert_eq!(shell(fleet, "windlass diff web"), (0, String::new()));
+}
