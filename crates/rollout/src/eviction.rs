@@ -489,6 +489,7 @@ fn serves(readiness: Readiness, now: Timestamp) -> bool {
         Readiness::DiffReported
         | Readiness::InProgress
         | Readiness::Failed
+        | Readiness::Drifted
         | Readiness::Refused
         | Readiness::Unreachable => false,
     }

@@ -169,7 +169,10 @@ fn is_moving(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
     binding.state == BindingState::Bound
         && !binding.deleting
         && binding.on_target
-        && !matches!(settled(binding, now), Ready | DiffReported | Refused)
+        && !matches!(
+            settled(binding, now),
+            Ready | DiffReported | Refused | Readiness::Drifted
+        )
 }
 
 /// Whether the binding counts against target + maxSurge. A real failure does not count, so that it can be replaced.
@@ -179,7 +182,7 @@ fn is_load(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
     let going = binding.deleting || binding.state == BindingState::Unscheduled;
     may_hold(binding)
         && match settled(binding, now) {
-            Failed | Refused | DiffReported => false,
+            Failed | Refused | DiffReported | Readiness::Drifted => false,
             Unreachable => !going,
             Ready | ReadyAt(_) | Readiness::InProgress | Withheld => true,
         }

@@ -34,10 +34,10 @@ pub struct RollingPlan {
 /// |---|---|---|
 /// | 1 | Bound, off target only by settings that affect no object | none |
 /// | 2 | Bound, off target, failed | none; uses a slot |
-/// | 3 | Unscheduled, never bound, or failed, or in progress | none: no availability is lost |
+/// | 3 | Unscheduled, never bound, or failed, drifted or in progress | none: no availability is lost |
 /// | 4 | Unscheduled, unreachable or in its waiting period | spare is not negative |
 /// | 5 | Unscheduled, ready | spare |
-/// | 6 | Bound, off target, in progress | slots |
+/// | 6 | Bound, off target, in progress or drifted | slots |
 /// | 7 | Bound, off target, ready | spare |
 /// | 8 | Bound, off target, unreachable or in its waiting period | spare is not negative |
 /// | 9 | Scheduled; reachable clusters first | target + maxSurge − bindings that have or may have the resources |
@@ -152,7 +152,7 @@ fn remove<'a>(
     {
         let may_go = match ledger.readiness(binding) {
             _ if !binding.previously_bound => true,
-            Readiness::Failed | Readiness::Refused | Readiness::InProgress => {
+            Readiness::Failed | Readiness::Refused | Readiness::InProgress | Readiness::Drifted => {
                 ledger.give_up(binding.cluster)
             }
             Readiness::Unreachable | Readiness::ReadyAt(_) => {
@@ -191,7 +191,7 @@ fn update_within_budget<'a>(
                 continue;
             }
             let may_go = match (step, ledger.readiness(binding)) {
-                (6, Readiness::InProgress) => ledger.take_slot(),
+                (6, Readiness::InProgress | Readiness::Drifted) => ledger.take_slot(),
                 (7, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
                     ledger.give_up(binding.cluster)
                 }

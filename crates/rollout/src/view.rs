@@ -69,6 +69,8 @@ pub enum Readiness {
     Withheld,
     /// The member does not report.
     Unreachable,
+    /// Some objects have drifted, and the others are available. It does not count as available, and holds no slot.
+    Drifted,
 }
 
 impl Readiness {

@@ -3,7 +3,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
-use windlass_api::conditions::{BindingReason, REMOVAL_IN_PROGRESS, Stage, Status};
+use windlass_api::conditions::{BindingReason, ManifestReason, REMOVAL_IN_PROGRESS, Stage, Status};
 use windlass_api::scoped::Binding;
 
 use crate::conditions;
@@ -113,6 +113,24 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
         Some(_) => Readiness::Ready,
         None => Readiness::InProgress,
     }
+}
+
+/// Whether drift is the only reason why a binding is not applied. If so, returns the number of its other objects that
+/// are not available.
+#[must_use]
+pub fn only_drifted(binding: &Binding) -> Option<usize> {
+    use ManifestReason::{FoundDrifts, FoundDriftsInDegradedMode};
+    let failed = binding.status.as_ref()?.failed_placements.iter().flatten();
+    let conditions = failed.map(|object| &object.condition);
+    let (unapplied, unavailable): (Vec<_>, Vec<_>) =
+        conditions.partition(|of| of.type_ == Stage::Applied.as_str());
+    let is_drift = |of: &&Condition| {
+        matches!(
+            ManifestReason::parse(&of.reason),
+            Some(FoundDrifts | FoundDriftsInDegradedMode)
+        )
+    };
+    (!unapplied.is_empty() && unapplied.iter().all(is_drift)).then_some(unavailable.len())
 }
 
 /// The content of a cluster that is left unchanged because its new content can't be built.

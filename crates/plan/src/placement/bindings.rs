@@ -374,6 +374,18 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
     plan_rolling(&view, now)
 }
 
+/// A cluster that has only drifted probably serves, so it must not get new content at once as a failed one does.
+fn with_drift(readiness: Readiness, binding: &Wanted) -> Readiness {
+    match (
+        readiness,
+        binding.live.as_deref().and_then(ready::only_drifted),
+    ) {
+        (Readiness::Failed, Some(0)) => Readiness::Drifted,
+        (Readiness::Failed, Some(_)) => Readiness::InProgress,
+        _ => readiness,
+    }
+}
+
 fn rollout_binding<'a>(
     inputs: &Inputs<'_>,
     apply: &ApplyStrategy,
@@ -446,7 +458,7 @@ fn rollout_binding<'a>(
             && same_leave
             && spec.apply_strategy == target.spec.apply_strategy,
         settings_only: same_content || (same_snapshot && same_lists && same_leave && quiet),
-        readiness: Readiness::of(readiness, reports_diff),
+        readiness: with_drift(Readiness::of(readiness, reports_diff), binding),
         previously_bound: !spec.resource_snapshot_name.is_empty(),
     }
 }
