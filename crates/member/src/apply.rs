@@ -75,6 +75,7 @@ impl Member {
                 );
                 item.met = basis.absent && !is_managed_by_us_only(&live);
                 item.applied = true;
+                item.comparison = None;
                 item.took_fields = basis.takes_fields;
                 item.live = Some(Arc::new(live.clone()));
                 if let Some(kind) = &item.kind {

@@ -60,6 +60,18 @@ pub fn metadata_difference(manifest: &Manifest, live: &DynamicObject) -> Option<
     walk.found.pop().map(|difference| difference.path)
 }
 
+/// Whether a list is not exactly the same in both. The rules of this module accept additions and another order,
+/// although an apply reverts them in some lists.
+pub(crate) fn lists_differ(desired: &Value, live: &Value) -> bool {
+    match desired {
+        Value::Object(fields) => fields
+            .iter()
+            .any(|(key, value)| lists_differ(value, &live[key])),
+        Value::Array(_) => live.is_array() && desired != live,
+        _ => false,
+    }
+}
+
 fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<Difference> {
     let mut walk = Walk::new(manifest, limit);
     walk.metadata(manifest.object.get("metadata"), live);

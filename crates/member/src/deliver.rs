@@ -351,7 +351,7 @@ impl Member {
     async fn record(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
         for item in items.iter().filter(|item| item.problem.is_none()) {
             if let Some(entry) = facts.inventory.get_mut(item.id()) {
-                update_entry(entry, item);
+                update_entry(entry, item, facts.apply);
             }
         }
         let previous = facts.work.status.clone().unwrap_or_default();
@@ -410,7 +410,7 @@ impl Member {
 }
 
 /// Records the result of an item without a problem.
-fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>) {
+fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: EffectiveApply) {
     let live = item.live.as_deref();
     let job = live.map_or(item.deleted_job, |live| JobState::of(item.id(), live));
     let job = job.map(|state| state.record(item.manifest));
@@ -418,7 +418,7 @@ fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>) {
         entry.digest = job.or(entry.digest.take());
         return;
     };
-    let digest = job.or_else(|| Some(item.digest().to_string()));
+    let digest = job.or_else(|| Some(item.record(apply)));
     let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
     // Others may change fields that the manifest does not set, which also changes the generation. That does not concern
     // this placement.

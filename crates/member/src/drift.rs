@@ -31,6 +31,7 @@ use crate::item::{Facts, Item, Todo, WAIT};
 use crate::member::Member;
 use crate::memory::Comparison;
 use crate::object::{Marks, as_json, marked};
+use crate::schema::counts_generations;
 use crate::unmarked::{Coverage, Read, fingerprint};
 
 /// How often a comparison starts again because the object has changed.
@@ -62,6 +63,13 @@ pub(crate) struct Sides {
     pub rejection: Option<ApiError>,
 }
 
+impl Item<'_> {
+    /// For a failed comparison that does not decide whether the object counts as applied.
+    pub(crate) fn compare_later(&mut self, error: &ApiError) {
+        (self.todo, self.retry, self.outage) = (Todo::Nothing, Some(POLL), error.is_outage());
+    }
+}
+
 impl Member {
     /// Compares some items that have a live object. Returns each with whether that worked.
     ///
@@ -91,9 +99,13 @@ impl Member {
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
-        let option = facts.apply.comparison;
+        // A doubt about an object that is always applied concerns only what an apply would change.
+        let option = match matches!(item.todo, Todo::Compare) && !item.is_conditional {
+            true => ComparisonOption::PartialComparison,
+            false => facts.apply.comparison,
+        };
         let inputs = json!([
-            fingerprint(&live.metadata),
+            fingerprint(&live.metadata, counts_generations(&item.id().kind)),
             item.digest().to_string(),
             option
         ]);
@@ -232,7 +244,7 @@ impl Member {
                         &error,
                     );
                 }
-                Err(error) => (item.retry, item.outage) = (Some(POLL), error.is_outage()),
+                Err(error) => item.compare_later(&error),
             }
             if facts.apply.keeps_drift() && item.differences().is_some() {
                 item.todo = Todo::KeepDrift(None);

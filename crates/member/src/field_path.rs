@@ -32,9 +32,10 @@ pub(crate) enum Extent {
     All,
 }
 
-/// The paths of a set of managed fields.
+/// The paths of a set of managed fields. `all` are the fields of all managers.
 pub(crate) fn of_fields(
     fields: &Fields,
+    all: &Value,
     manifest: &Value,
     live: &Value,
     extent: Extent,
@@ -56,12 +57,19 @@ pub(crate) fn of_fields(
             None => Step::Item(element.clone()),
         };
         let is_whole = match step {
-            Step::Name(_) => below.is_empty(),
+            // A manager can own a map without its entries.
+            Step::Name(_) => all[element] == json!({}) && *live != json!({}),
             Step::Item(_) => desired.is_none() && (below.is_empty() || below.contains_key(".")),
         };
         let rests = match is_whole {
             true => vec![Vec::new()],
-            false => of_fields(below, desired.unwrap_or(&Value::Null), live, extent),
+            false => of_fields(
+                below,
+                &all[element],
+                desired.unwrap_or(&Value::Null),
+                live,
+                extent,
+            ),
         };
         paths.extend(
             rests
@@ -84,7 +92,7 @@ pub(crate) fn copy(
     let Some((step, rest)) = path.split_first() else {
         return manifest.clone_from(live);
     };
-    let positions = positions(schema, parent, step, manifest, live);
+    let positions = positions(schema, parent, (step, rest.first()), manifest, live);
     match (&mut *manifest, step) {
         (Value::Null, _) => {
             let empty = if live.is_array() {
@@ -121,7 +129,7 @@ pub(crate) fn copy(
 fn positions(
     schema: Schema<'_>,
     parent: &str,
-    step: &Step,
+    (step, next): (&Step, Option<&Step>),
     manifest: &Value,
     live: &Value,
 ) -> (Option<usize>, Option<usize>) {
@@ -143,9 +151,14 @@ fn positions(
         in_place.or_else(|| among.iter().position(has_key))
     };
     let by_key = ours.get(index).and_then(|item| twin(item, theirs));
-    let is_unmatched = theirs
-        .get(index)
-        .is_some_and(|item| twin(item, ours).is_none());
+    // An item with another key is another item, unless the key itself is the field that the cluster may change.
+    let is_key =
+        |keys: &[&str]| matches!(next, Some(Step::Name(name)) if keys.contains(&name.as_str()));
+    let by_index = index >= ours.len() || schema.keys(parent, theirs).is_none_or(is_key);
+    let is_unmatched = by_index
+        && theirs
+            .get(index)
+            .is_some_and(|item| twin(item, ours).is_none());
     (
         (index < ours.len()).then_some(index),
         by_key.or(is_unmatched.then_some(index)),

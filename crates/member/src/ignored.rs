@@ -121,9 +121,11 @@ impl Ignored {
                 _ => field_path::of_pointer(pointer),
             })
             .collect();
-        let (owned, live) = (self.owned_fields(live), as_json(live));
+        let owned = owned_fields(live, |manager| self.managers.contains(manager));
+        let (all, live) = (Value::Object(owned_fields(live, |_| true)), as_json(live));
         paths.extend(field_path::of_fields(
             &owned,
+            &all,
             &changed.object,
             &live,
             extent,
@@ -139,22 +141,19 @@ impl Ignored {
         }
         Cow::Owned(changed)
     }
+}
 
-    /// The fields that the named managers own.
-    fn owned_fields(&self, live: &DynamicObject) -> Fields {
-        let mut all = Fields::new();
-        for entry in live.metadata.managed_fields.iter().flatten() {
-            if entry
-                .manager
-                .as_ref()
-                .is_some_and(|name| self.managers.contains(name))
-                && let Some(fields) = entry.fields_v1.as_ref().and_then(|set| set.0.as_object())
-            {
-                unite(&mut all, fields);
-            }
+/// The fields that some managers own.
+fn owned_fields(live: &DynamicObject, counts: impl Fn(&str) -> bool) -> Fields {
+    let mut all = Fields::new();
+    for entry in live.metadata.managed_fields.iter().flatten() {
+        if entry.manager.as_deref().is_some_and(&counts)
+            && let Some(fields) = entry.fields_v1.as_ref().and_then(|set| set.0.as_object())
+        {
+            unite(&mut all, fields);
         }
-        all
     }
+    all
 }
 
 fn matches(rule: &IgnoredDifferences, id: &ManifestId) -> bool {
@@ -305,6 +304,30 @@ mod tests {
         ] {
             assert_eq!(containers(key, rules, extent), expected, "{rules}");
         }
+    }
+
+    #[test]
+    fn a_rule_covers_no_other_item_and_no_entries_of_others() {
+        let object = json!({"apiVersion": "v1", "kind": "Pod", "containers": [{"name": "new", "image": "1"}],
+            "filled": {"k": "new"}, "empty": {"k": "new"}});
+        let live = json!({"containers": [{"name": "sidecar", "image": "s"}], "filled": {"k": "old"}, "empty": {},
+            "metadata": {"managedFields": [{"manager": "tuner", "fieldsV1": {"f:filled": {}, "f:empty": {}}},
+                {"manager": FIELD_MANAGER, "fieldsV1": {"f:filled": {"f:k": {}}}}]}});
+        let ignored = Ignored {
+            pointers: ["/containers/0/image".to_owned()].into(),
+            managers: ["tuner".to_owned()].into(),
+            is_scaled: false,
+        };
+        let (manifest, live) = (
+            Manifest::of_snapshot(object),
+            serde_json::from_value(live).unwrap(),
+        );
+        assert_eq!(
+            ignored
+                .with_live_values(&manifest, &live, Extent::All)
+                .object,
+            manifest.object
+        );
     }
 
     #[test]

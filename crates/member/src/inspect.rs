@@ -7,6 +7,7 @@ use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
+use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
@@ -14,7 +15,7 @@ use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Problem;
 use windlass_status::defaults::EffectiveApply;
 
-use crate::compare::{first_difference, metadata_difference};
+use crate::compare::{first_difference, lists_differ, metadata_difference};
 use crate::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
 use crate::inventory::origin_of_absent;
 use crate::item::{Basis, Facts, Item, Todo};
@@ -25,6 +26,7 @@ use crate::object::{
     is_owned_by, prepared,
 };
 use crate::ownership::{migration, takeover_fields_except};
+use crate::schema::counts_generations;
 use crate::takeover;
 use crate::unmarked::Cached;
 
@@ -115,16 +117,23 @@ impl Member {
             item.todo = Todo::Nothing;
             return;
         }
-        item.is_conditional = match existing.action(live, || Content::Changed) {
+        let if_changed = existing.action(live, || Content::Changed);
+        item.is_conditional = match if_changed {
             Action::Restore => facts.apply.keeps_drift() && item.was_applied_to(live, facts),
             action => action == Action::Refuse(Refusal::Differs),
         };
-        if item.is_conditional
-            && item.comparison.is_none()
+        // Only the server knows whether an apply would remove what others have added to a list.
+        let is_doubtful = || {
+            if_changed == Action::Restore
+                && has_hash_of(live, item.manifest)
+                && first_difference(&item.manifest_for(live), live).is_none()
+        };
+        if item.comparison.is_none()
             && !(is_ours && self.is_clean(item, live, facts))
+            && (item.is_conditional || is_doubtful())
         {
             item.todo = Todo::Compare;
-        } else if is_ours && item.differences().is_some() {
+        } else if is_ours && item.is_conditional && item.differences().is_some() {
             item.todo = Todo::KeepDrift(existing.basis.note);
             item.listed_as = Some(DiffKind::Drift);
             item.is_unmarked = !has_label(live) || !is_owned_by(live, &facts.work_uid);
@@ -145,12 +154,11 @@ impl Member {
                 continue;
             };
             let existing = self.existing(item, &live, facts);
-            let reason = match existing.is_ours() {
-                true => ManifestReason::FailedToRunDriftDetection,
-                false => ManifestReason::FailedToTakeOver,
-            };
+            let reason = ManifestReason::FailedToRunDriftDetection;
             match answer {
                 Ok(()) => self.check(item, &live, existing, facts),
+                // The object has everything in its manifest, so it still counts as applied.
+                Err(error) if !item.is_conditional => item.compare_later(&error),
                 Err(error) => self.comparison_failed(item, facts, reason, &error),
             }
         }
@@ -184,8 +192,10 @@ impl Member {
         match existing.action(live, content) {
             Action::Keep => {
                 item.todo = Todo::Nothing;
-                if !item.ignored.managers.is_empty() {
-                    // The next pass need not read the managed fields again.
+                if !item.ignored.managers.is_empty()
+                    || item.comparison.is_some() && facts.apply.comparison == FullComparison
+                {
+                    // The next pass need not read the managed fields, or send the dry run, again.
                     let (state, now) = (item.state_of(live), clock::monotonic());
                     self.memory
                         .applied(facts.work_name(), item.id(), state, false, now);
@@ -246,27 +256,31 @@ impl Member {
         if !has_hash_of(live, manifest) || !has_label(live) {
             return false;
         }
-        if first_difference(manifest, live).is_none()
-            || item
-                .comparison
-                .as_ref()
-                .is_some_and(|found| found.fields.is_empty())
-            || self.memory.is_clean(&manifest.id, &item.state_of(live))
-        {
+        let is_equal = match &item.comparison {
+            Some(found) => found.fields.is_empty(),
+            None => {
+                first_difference(manifest, live).is_none()
+                    && !lists_differ(&manifest.object, &live.data)
+            }
+        };
+        if is_equal || self.memory.is_clean(&manifest.id, &item.state_of(live)) {
             return true;
         }
         // The server may write a value in another form than the manifest. If the generation is still that of the last
         // apply, the spec has not changed since then. Labels and annotations don't affect the generation.
         facts.inventory.get(&manifest.id).is_some_and(|entry| {
-            live.metadata
-                .generation
-                .is_some_and(|generation| generation > 0)
+            let digest = entry
+                .digest
+                .as_deref()
+                .and_then(|record| record.rsplit('/').next());
+            counts_generations(&manifest.id.kind)
+                && live
+                    .metadata
+                    .generation
+                    .is_some_and(|generation| generation > 0)
                 && entry.generation == live.metadata.generation
                 && entry.uid == live.metadata.uid
-                && entry
-                    .digest
-                    .as_deref()
-                    .is_some_and(|digest| item.digest().is(digest))
+                && digest.is_some_and(|digest| item.digest().is(digest))
                 && metadata_difference(manifest, live).is_none()
         })
     }

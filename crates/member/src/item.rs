@@ -241,11 +241,20 @@ impl Item<'_> {
 
     /// Whether an entry of the inventory records that this manifest was applied.
     pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
-        entry
+        let first = entry
             .digest
             .as_deref()
-            .is_some_and(|digest| self.digest().is(digest) || self.manifest.digest.is(digest))
-            || JobState::recorded(entry, self.manifest).is_some()
+            .and_then(|record| record.split('/').next());
+        first.is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
+    }
+
+    /// The digest for its entry. If drift is kept, the manifest's own digest comes first, so that other rules for
+    /// ignored fields don't look like another manifest.
+    pub fn record(&self, apply: EffectiveApply) -> String {
+        match apply.keeps_drift() && self.ignored.has_rules() {
+            true => format!("{}/{}", self.manifest.digest, self.digest()),
+            false => self.digest().to_string(),
+        }
     }
 
     /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
@@ -318,7 +327,10 @@ impl Item<'_> {
         let kind = self.listed_as?;
         Some(ObjectDiff {
             fields: match self.live {
-                Some(_) => Arc::clone(self.differences()?),
+                Some(_) => {
+                    let fields = &self.comparison.as_ref()?.fields;
+                    (fields.is_degraded || !fields.is_empty()).then(|| Arc::clone(fields))?
+                }
                 None => Arc::new(FieldDiffs::missing()),
             },
             id: self.id().clone(),

@@ -57,10 +57,10 @@ impl JobState {
         let record = entry.digest.as_deref()?;
         let (digest, state) = match record.split_once('/') {
             Some((digest, "Failed")) => (digest, Self::Failed),
-            Some((digest, _)) => (digest, Self::Finished),
+            Some((digest, "Started")) => (digest, Self::Finished),
             // Earlier versions recorded only the digest.
             None if has_ttl(&manifest.id, &manifest.object) => (record, Self::Finished),
-            None => return None,
+            _ => return None,
         };
         manifest.digest.is(digest).then_some(state)
     }

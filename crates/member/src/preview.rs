@@ -1,6 +1,7 @@
 //! What differs on a cluster, and what a delivery would do there. This sends only reads and dry runs.
 
 use futures::FutureExt;
+use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{AppliedResourceMeta, Origin};
@@ -9,12 +10,12 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
 use crate::apply::explain;
-use crate::diff::comparable;
+use crate::diff::{between, comparable};
 use crate::drift::Against;
 use crate::inventory::id_of;
 use crate::item::{Facts, Item, Todo, items};
 use crate::member::{Member, gvk_of};
-use crate::object::{as_json, is_managed_by_us_only, is_owned_by};
+use crate::object::{OWNER_KIND, as_json, is_managed_by_us_only, is_owned_by};
 use crate::outcome::Desired;
 
 /// What a preview answers.
@@ -39,6 +40,8 @@ pub struct ObjectPreview {
     pub is_takeover: bool,
     /// Why it can't be compared, or why a delivery would not apply it.
     pub problem: Option<String>,
+    /// Why the result may not be the whole truth.
+    pub warning: Option<String>,
 }
 
 impl Member {
@@ -72,11 +75,12 @@ impl Member {
             .map(|item| self.preview_item(item, &facts, question).boxed());
         let mut objects = self.all(requests.collect()).await;
         let record = Record::of(&facts.work);
-        if !record.is_taking
-            && record
-                .revision
-                .is_none_or(|known| known.placement_uid == placement_uid)
+        if record
+            .revision
+            .is_some_and(|known| known.placement_uid != placement_uid)
         {
+            objects.extend((question == Question::Delivery).then(|| of_another_placement(desired)));
+        } else if !record.is_taking {
             for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
                 objects.extend(self.preview_surplus(&entry, &facts).await?);
             }
@@ -122,12 +126,40 @@ impl Member {
         let error = match self.sides(item, live, against).await {
             Ok(sides) => {
                 (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
+                object.warning = match &sides.rejection {
+                    Some(error) => Some(format!(
+                        "the result is an estimate, because the cluster rejects the dry run: {}",
+                        explain(item.id(), error)
+                    )),
+                    None if question == Question::Delivery => {
+                        self.later_drift(item, live, facts).await
+                    }
+                    None => None,
+                };
                 sides.rejection.filter(|_| question == Question::Delivery)
             }
             Err(error) => Some(error),
         };
         object.problem = error.map(|error| explain(item.id(), &error));
         object
+    }
+
+    /// Warns of fields that an apply leaves, and that would then keep the object from counting as applied.
+    async fn later_drift(
+        &self,
+        item: &Item<'_>,
+        live: &DynamicObject,
+        facts: &Facts,
+    ) -> Option<String> {
+        if !facts.apply.keeps_drift() || Against::from(facts.apply.comparison) != Against::Manifest
+        {
+            return None;
+        }
+        let sides = self.sides(item, live, Against::Manifest).await.ok()?;
+        let mut fields = between(item.id(), &sides.hub, &sides.member);
+        fields.listed.retain(|field| field.value_in_hub.is_none());
+        (!fields.is_empty())
+            .then(|| format!("FullComparison then reports drift at {}", fields.summary()))
     }
 
     /// An object that has left the placement, if the hub would delete it. Adopted and shared objects stay.
@@ -156,5 +188,19 @@ impl Member {
                 ..ObjectPreview::default()
             }
         }))
+    }
+}
+
+fn of_another_placement(desired: &Desired) -> ObjectPreview {
+    let problem = "it belongs to an earlier placement of this name; if its content differs, the hub changes nothing \
+                   on this cluster until you run windlass recover";
+    ObjectPreview {
+        id: ManifestId {
+            kind: OWNER_KIND.to_owned(),
+            name: desired.work_name.clone(),
+            ..ManifestId::default()
+        },
+        problem: Some(problem.to_owned()),
+        ..ObjectPreview::default()
     }
 }

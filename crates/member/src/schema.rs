@@ -139,6 +139,11 @@ impl<'a> Schema<'a> {
     }
 }
 
+/// Whether the generation of a kind, if it has one, increases with every change. That of a PriorityClass stays 1.
+pub(crate) fn counts_generations(kind: &str) -> bool {
+    kind != "PriorityClass"
+}
+
 /// Null, an empty list, or a map that contains only such values. All of them mean "not set".
 #[must_use]
 pub fn is_empty(value: &Value) -> bool {

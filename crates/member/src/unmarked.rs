@@ -19,6 +19,7 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
+use crate::schema::counts_generations;
 use crate::watches::{AT_ONCE, SYNC_TIMEOUT, Wake, gvk, key_of};
 
 type Meta = PartialObjectMeta<DynamicObject>;
@@ -140,7 +141,7 @@ impl Unmarked {
         for read in reads.iter().filter(|read| read.kind.watchable) {
             let stored = read.live.map(|live| Stored {
                 version: live.metadata.resource_version.clone(),
-                fingerprint: fingerprint(&live.metadata),
+                fingerprint: fingerprint(&live.metadata, counts_generations(&read.id.kind)),
                 json: serde_json::to_string(live).unwrap_or_default(),
             });
             let (_, objects) = by_kind
@@ -171,7 +172,10 @@ impl Unmarked {
             outdated.for_each(|(work, _)| wake(work, AT_ONCE));
         };
         let options = CacheOptions {
-            trim: Some(trim as fn(&mut Meta)),
+            trim: Some(match counts_generations(&kind.resource.kind) {
+                true => trim::<true>,
+                false => trim::<false>,
+            }),
             on_change: Arc::new(on_change),
             ..Default::default()
         };
@@ -223,8 +227,10 @@ fn has_changed(read: Option<&Stored>, current: Option<&Meta>) -> bool {
 }
 
 /// Changes whenever an object changes. For kinds with a generation, the status does not count.
-pub(crate) fn fingerprint(metadata: &ObjectMeta) -> String {
-    let generation = metadata.generation.filter(|generation| *generation > 0);
+pub(crate) fn fingerprint(metadata: &ObjectMeta, by_generation: bool) -> String {
+    let generation = metadata
+        .generation
+        .filter(|generation| by_generation && *generation > 0);
     let version = metadata
         .resource_version
         .as_ref()
@@ -242,11 +248,11 @@ pub(crate) fn fingerprint(metadata: &ObjectMeta) -> String {
 }
 
 /// The cache has every object of the kind, so it keeps only a fingerprint, in a field that servers no longer use.
-fn trim(object: &mut Meta) {
+fn trim<const BY_GENERATION: bool>(object: &mut Meta) {
     let all = std::mem::take(&mut object.metadata);
     object.types = None;
     object.metadata = ObjectMeta {
-        self_link: Some(fingerprint(&all)),
+        self_link: Some(fingerprint(&all, BY_GENERATION)),
         name: all.name,
         namespace: all.namespace,
         uid: all.uid,

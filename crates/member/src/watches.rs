@@ -23,6 +23,7 @@ use windlass_render::manifest::ManifestId;
 use crate::jobs::JobState;
 use crate::memory::Memory;
 use crate::object::{state_of, works_of};
+use crate::schema::counts_generations;
 
 /// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
 /// blocks nothing.
@@ -373,7 +374,7 @@ fn impact(
         && was.finalizers == is.finalizers
         && was.deletion_timestamp == is.deletion_timestamp;
     let same_content = match (was.generation, is.generation) {
-        (Some(was), Some(is)) if was > 0 => was == is,
+        (Some(was), Some(is)) if was > 0 && counts_generations(&template.kind) => was == is,
         _ => without_status(old) == without_status(new),
     };
     if !same_metadata || !same_content {

@@ -16,6 +16,8 @@ use crate::identifier::identifier_of;
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
 pub const BUDGET: usize = 256 * 1024;
+/// How a condition's message ends if the lists are incomplete.
+pub const OMITTED: &str = "omitted from the lists to limit the size of the status";
 /// Maximum number of objects in each list.
 pub(crate) const LIMIT: usize = 100;
 /// Bytes that are kept of each message if the lists are too large.
@@ -64,9 +66,7 @@ impl Lists<'_> {
             .map(|(number, what)| format!("{number} {what}"))
             .collect();
         let words = Some(words.join(" and ")).filter(|words| !words.is_empty())?;
-        Some(format!(
-            "{words} omitted from the lists to limit the size of the status"
-        ))
+        Some(format!("{words} {OMITTED}"))
     }
 
     fn shrink(self) -> Option<Omitted> {

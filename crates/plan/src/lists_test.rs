@@ -85,7 +85,7 @@ fn messages_are_cut_then_values_then_objects() {
         (
             "all of it",
             cm(100, kib, &[(300, kib); 8]),
-            74,
+            72,
             true,
             Some("object(s) omitted"),
         ),

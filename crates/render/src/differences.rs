@@ -18,7 +18,7 @@ pub struct FieldDiffs {
     pub listed: Vec<PatchDetail>,
     /// The number of further ones.
     pub omitted: usize,
-    /// The cluster rejected the dry run, so its defaults and webhooks may show as differences.
+    /// The cluster rejected the dry run, so the result is an estimate.
     pub is_degraded: bool,
 }
 
@@ -74,7 +74,7 @@ pub struct ObjectDiff {
     pub kind: DiffKind,
     /// Its generation on the cluster: 0 if its kind has none, and none if it does not exist.
     pub generation: Option<i64>,
-    /// What differs.
+    /// What differs. It is empty only if it is degraded, and the object is then in no list.
     pub fields: Arc<FieldDiffs>,
 }
 

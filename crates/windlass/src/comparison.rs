@@ -15,6 +15,7 @@ use windlass_hub::preview::Target;
 use windlass_member::preview::{ObjectPreview, Question};
 use windlass_member::{Desired, Member, MemberOptions};
 use windlass_plan::binding_status::report::ignored;
+use windlass_plan::lists;
 use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::render::Refusal;
@@ -125,10 +126,11 @@ impl Comparison<'_> {
 
 /// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
 fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
-    let is_complete = is_true(
-        status.conditions.as_deref().unwrap_or_default(),
-        Stage::DiffReported.as_str(),
-    );
+    let conditions = status.conditions.unwrap_or_default();
+    let is_complete = is_true(&conditions, Stage::DiffReported.as_str())
+        && !conditions
+            .iter()
+            .any(|condition| condition.message.ends_with(lists::OMITTED));
     let drifted = status.drifted_placements.into_iter().flatten();
     let diffed = status.diffed_placements.into_iter().flatten();
     let all = drifted

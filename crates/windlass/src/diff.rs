@@ -105,7 +105,10 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
         let errors = objects.filter_map(|of| Some(format!("{}: {}", of.id, of.problem.as_ref()?)));
         let errors: Vec<String> = errors.chain(compared.error).collect();
         incomplete += usize::from(!errors.is_empty());
-        for error in errors {
+        let objects = compared.objects.iter();
+        let warnings =
+            objects.filter_map(|of| Some(format!("warning: {}: {}", of.id, of.warning.as_ref()?)));
+        for error in warnings.chain(errors) {
             eprintln!("windlass: {}: {}", compared.cluster, line(&error));
         }
     }

@@ -68,7 +68,8 @@ pub fn pull(fleet: &Fleet) {
             "driftedPlacements"
         };
         eventually("the status has the agent's report", || {
-            !list(&app.status()[objects]).is_empty()
+            app.last_condition()["observedGeneration"] == read("crp pull", "{.metadata.generation}")
+                && !list(&app.status()[objects]).is_empty()
         });
         if number == 0 {
             prints(

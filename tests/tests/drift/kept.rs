@@ -1,7 +1,7 @@
 //! `whenToApply: IfNotDrifted`.
 
 use serde_json::json;
-use windlass_tests::Fleet;
+use windlass_tests::{Fleet, eventually};
 
 use crate::app::{App, MEMBER, prints};
 
@@ -60,9 +60,16 @@ pub fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
 /// `kubectl rollout undo` also restores the hash of the earlier manifest.
 pub fn an_undone_rollout_is_drift(fleet: &Fleet) {
     let app = App::new(fleet, "undo");
+    let ignore = |pointer: &str| {
+        let rule = format!("{{group: apps, kind: Deployment, jsonPointers: [{pointer}]}}");
+        app.place_on(
+            MEMBER,
+            &format!("applyStrategy: {{{KEEP}}}, ignoreDifferences: [{rule}]"),
+        );
+    };
     for image in ["app:1", "app:2"] {
         app.deployment("hub", "a", image);
-        app.place(KEEP);
+        ignore("/spec/replicas");
         app.wait_for("pods", "{.items[*].spec.containers[0].image}", image);
         app.expect(&AVAILABLE);
     }
@@ -72,6 +79,11 @@ pub fn an_undone_rollout_is_drift(fleet: &Fleet) {
         "FoundDrifts d",
         "drift d /spec/template/spec/containers/0/image app:2 app:1",
     ];
+    app.expect(&lines);
+    // Another rule is not another manifest.
+    ignore("/spec/paused");
+    app.config("hub", "c", &json!({"k": "1"}));
+    app.wait_for("cm c", "{.data.k}", "1");
     app.expect(&lines);
     app.wait_for("pods", "{.items[*].spec.containers[0].image}", "app:1");
 }
@@ -94,4 +106,97 @@ pub fn what_the_server_rewrites_is_no_drift(fleet: &Fleet) {
     app.kubectl("label svc s theirs=1");
     app.edit("c", &json!({"k": "2"}));
     app.expect(&["Applied False", "FoundDrifts c", "drift c /data/k 1 2"]);
+}
+
+/// An apply replaces the rules of a Role as a whole. The generation of a PriorityClass never changes.
+pub fn subtle_edits_are_noticed(fleet: &Fleet) {
+    let app = App::new(fleet, "subtle");
+    let rules = json!({"rules": [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]});
+    app.put("hub", "rbac.authorization.k8s.io/v1 Role", "r", rules);
+    fleet.apply("hub", "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: p}, value: 1, description: a}");
+    app.place(KEEP);
+    let selector = json!({"group": "scheduling.k8s.io", "version": "v1", "kind": "PriorityClass", "name": "p"});
+    let add = |path: &str, value| {
+        format!(
+            "--type=json -p {}",
+            json!([{"op": "add", "path": path, "value": value}])
+        )
+    };
+    fleet.kubectl(
+        "hub",
+        &format!(
+            "patch crp subtle {}",
+            add("/spec/resourceSelectors/-", selector)
+        ),
+    );
+    let description = || fleet.get(MEMBER, "priorityclasses p", "{.description}");
+    eventually("the class is placed", || description() == "a");
+    app.expect(&AVAILABLE);
+    app.kubectl(&format!(
+        "patch role r {}",
+        add("/rules/0/resourceNames", json!(["one"]))
+    ));
+    let of_role = "drift r /rules/0/resourceNames - [one]";
+    app.expect(&["Applied False", "FoundDrifts r", of_role]);
+    app.kubectl(&format!(
+        "patch priorityclass p {}",
+        add("/description", json!("b"))
+    ));
+    app.expect(&[
+        "Applied False",
+        "FoundDrifts r",
+        "FoundDrifts p",
+        of_role,
+        "drift p /description a b",
+    ]);
+    fleet.kubectl(
+        "hub",
+        &format!(
+            "patch crp subtle {}",
+            add("/spec/strategy/applyStrategy", json!({}))
+        ),
+    );
+    app.expect(&AVAILABLE);
+    assert_eq!(
+        app.get("role r", "{.rules[0].resourceNames}") + &description(),
+        "a"
+    );
+}
+
+/// First a webhook that is down fails the dry run, and then an immutable ConfigMap rejects it.
+pub fn drift_outlasts_a_failed_dry_run(fleet: &Fleet) {
+    let app = App::new(fleet, "hooked");
+    app.config("hub", "c", &json!({"k": "1"}));
+    app.place(KEEP);
+    app.expect(&AVAILABLE);
+    app.edit("c", &json!({"k": "2"}));
+    app.expect(&["Applied False", "FoundDrifts c", "drift c /data/k 1 2"]);
+    let first = || app.status()["driftedPlacements"][0]["firstDriftedObservedTime"].clone();
+    let before = first();
+    fleet.apply(
+        MEMBER,
+        "{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingWebhookConfiguration, metadata: {name: down},
+          webhooks: [{name: down.example.com, admissionReviewVersions: [v1], sideEffects: None,
+            clientConfig: {service: {namespace: hooked, name: missing}},
+            namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: hooked}},
+            matchConditions: [{name: dry, expression: request.dryRun}],
+            rules: [{apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [configmaps]}]}]}",
+    );
+    let probe = "label cm c -n hooked a=b --dry-run=server";
+    eventually("the webhook is in effect", || {
+        fleet.try_kubectl(MEMBER, probe, None).is_err()
+    });
+    app.kubectl(r#"patch cm c -p {"data":{"k":"3"},"immutable":true}"#);
+    app.expect(&[
+        "Applied False",
+        "FailedToRunDriftDetection c",
+        "drift c /data/k 1 2",
+    ]);
+    fleet.kubectl(MEMBER, "delete mutatingwebhookconfiguration down");
+    app.expect(&[
+        "Applied False",
+        "FoundDriftsInDegradedMode c",
+        "drift c /data/k 1 3",
+    ]);
+    assert_eq!(first(), before);
 }

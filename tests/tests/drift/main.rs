@@ -22,6 +22,7 @@ fn drift_and_differences() {
         fleet.join(member);
     }
     page::an_existing_app_is_taken_over(&fleet);
+    page::drifted_clusters_are_updated_in_turn(&fleet);
     reports::report_diff_follows_the_cluster_and_writes_nothing(&fleet);
     reports::long_lists_are_cut(&fleet);
     reports::a_rejected_dry_run_still_reports(&fleet);
@@ -29,6 +30,8 @@ fn drift_and_differences() {
     kept::drift_stays_until_it_is_undone_or_replaced(&fleet);
     kept::an_undone_rollout_is_drift(&fleet);
     kept::what_the_server_rewrites_is_no_drift(&fleet);
+    kept::subtle_edits_are_noticed(&fleet);
+    kept::drift_outlasts_a_failed_dry_run(&fleet);
     ignored::ignored_fields_are_left_to_the_cluster(&fleet);
     ignored::an_autoscaler_causes_no_drift(&fleet);
     jobs::a_job_runs_once(&mut fleet);

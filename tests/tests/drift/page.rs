@@ -71,6 +71,8 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
         &[restart, "member-2 4 object(s) take over no field changes"],
     );
     assert_eq!(plan.matches("restarts Pods").count(), 1);
+    let full = "windlass plan -f docs/examples/take-over.yaml --set spec.strategy.applyStrategy.comparisonOption=FullComparison";
+    prints(fleet, full, 0, &["then reports drift at /spec/clusterIP"]);
     for member in MEMBERS {
         assert_eq!(
             fleet.get(member, "appliedworks", "{.items[*].metadata.name}"),
@@ -84,4 +86,49 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
     pods(fleet, "member-3", 3, "example/web:1");
     assert_eq!(untouched(), before);
     assert_eq!(shell(fleet, "windlass diff web"), (0, String::new()));
+}
+
+/// Clusters with drift still serve, so a broken version must not reach all of them.
+pub fn drifted_clusters_are_updated_in_turn(fleet: &Fleet) {
+    let wait_for = |field: &str, expected: &str| {
+        let path = format!("{{.status.placementStatuses[*].{field}}}");
+        eventually(&format!("{field} is {expected}"), || {
+            fleet.get("hub", "crp web", &path) == expected
+        });
+    };
+    for member in MEMBERS {
+        fleet.kubectl(
+            member,
+            r#"patch cm settings -n web -p {"data":{"greeting":"fixed"}}"#,
+        );
+    }
+    wait_for("driftedPlacements[*].name", "settings settings settings");
+    let select = |nodes: &str| {
+        let patch = format!(
+            r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{{"type":"{nodes}"}}}}}}}}}}"#
+        );
+        fleet.kubectl("hub", &format!("patch deploy app -n web -p {patch}"));
+    };
+    let selectors = || {
+        MEMBERS
+            .map(|member| {
+                fleet.get(
+                    member,
+                    "deploy app -n web",
+                    "{.spec.template.spec.nodeSelector.type}",
+                )
+            })
+            .concat()
+    };
+    select("none");
+    eventually("a cluster has the broken version", || {
+        !selectors().is_empty()
+    });
+    drop(fleet.settled(|line| line.contains("deployments")));
+    assert_eq!(selectors(), "none");
+    select("kwok");
+    eventually("all have the fixed version", || {
+        selectors() == "kwok".repeat(3)
+    });
+    wait_for("failedPlacements[*].name", "settings settings settings");
 }

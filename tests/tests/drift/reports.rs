@@ -54,7 +54,14 @@ pub fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) {
             "serverSideApplyConfig.force",
         ],
     );
-    assert!(![text, plan, fleet.log()].concat().contains("aGlkZGVu"));
+    let json =
+        "windlass plan report --set spec.strategy.applyStrategy.type=ClientSideApply -o json";
+    let json = prints(fleet, json, 0, &["redacted"]);
+    assert!(
+        ![text, plan, json, fleet.log()]
+            .concat()
+            .contains("aGlkZGVu")
+    );
 
     assert_eq!(writes(fleet), before);
     app.config(MEMBER, "c", &json!({"k": "2"}));
@@ -123,6 +130,17 @@ pub fn a_rejected_dry_run_still_reports(fleet: &Fleet) {
         "diff d /spec/template/metadata/labels/app a b",
     ];
     app.expect(&[REPORTED, differences[0], differences[1]]);
+    assert!(
+        app.last_condition()
+            .to_string()
+            .contains("an estimate for 1 object(s)")
+    );
+    prints(
+        fleet,
+        "windlass diff immutable",
+        1,
+        &["warning: Deployment immutable/d", "field is immutable"],
+    );
     let plan = "windlass plan immutable --set spec.strategy.applyStrategy.type=ClientSideApply";
     prints(
         fleet,
@@ -221,7 +239,8 @@ pub fn a_restart_keeps_the_times_and_then_rests(fleet: &mut Fleet) {
     eventually("the hub compares again", || {
         requests(fleet).concat().contains("dryrun")
     });
-    unchanged_for(Duration::from_secs(6), || requests(fleet));
+    // Longer than the interval at which the hub would poll.
+    unchanged_for(Duration::from_secs(32), || requests(fleet));
     assert_eq!(lists(fleet), before);
     assert_eq!(writes(fleet), Vec::<String>::new());
 

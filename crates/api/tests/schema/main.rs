@@ -379,6 +379,7 @@ fn placement_rules(kind: &str, of_spec: usize) -> BTreeMap<String, usize> {
         (of(".strategy.rollingUpdate"), 2), // not negative
         (of(".strategy.applyStrategy"), 1), // serverSideApplyConfig
         (of(".strategy.type"), 1),       // External stays
+        (of(".strategy.ignoreDifferences[]"), 1), // ours: pointers or managers
         (of(".strategy.reportBackStrategy"), 1), // Mirror needs a destination
     ]
     .into()
@@ -497,6 +498,7 @@ fn rules_stand_where_the_reference_says_and_name_the_field() {
                 "strategy type",
                 "reportBackStrategy",
                 "destination",
+                "jsonPointers",
                 "clusterNames",
                 "preferred",
                 "property",

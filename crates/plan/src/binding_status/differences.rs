@@ -4,7 +4,7 @@
 
 use windlass_api::Time;
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
 };
@@ -26,7 +26,7 @@ pub(super) fn diff_reported(
         None => (
             Status::True,
             BindingReason::AllWorkHaveDiffReported,
-            diffs_message(differences.len()),
+            message(differences),
         ),
         Some((id, why)) => (
             Status::False,
@@ -40,6 +40,49 @@ pub(super) fn diff_reported(
     (Stage::DiffReported, status, reason, message)
 }
 
+fn message(differences: &[ObjectDiff]) -> String {
+    let fields = differences.iter().map(|object| &object.fields);
+    let message = diffs_message(fields.clone().filter(|fields| !fields.is_empty()).count());
+    match fields.filter(|fields| fields.is_degraded).count() {
+        0 => message,
+        number => format!(
+            "{message}; the result is an estimate for {number} object(s), because the cluster rejects their dry \
+             run; windlass diff says why"
+        ),
+    }
+}
+
+/// Keeps the entries of objects that could not be compared this time, and with them their times.
+pub(super) fn carry_over(
+    reading: &mut Reading,
+    manifests: &[ManifestOutcome],
+    before: &BindingStatus,
+) {
+    use ManifestReason::{
+        FailedToFindObjInMemberCluster, FailedToReportDiff, FailedToRunDriftDetection,
+    };
+    for manifest in manifests {
+        let reason = manifest.problem.as_ref().map(|problem| problem.reason);
+        if let Some(
+            FailedToFindObjInMemberCluster | FailedToReportDiff | FailedToRunDriftDetection,
+        ) = reason
+        {
+            let id = ResourceIdentifier {
+                envelope: manifest.envelope.as_deref().cloned(),
+                ..identifier_of(&manifest.id)
+            };
+            let mut drifted = before.drifted_placements.iter().flatten();
+            let mut diffed = before.diffed_placements.iter().flatten();
+            reading
+                .drifted
+                .extend(drifted.find(|old| old.identifier == id).cloned());
+            reading
+                .diffed
+                .extend(diffed.find(|old| old.identifier == id).cloned());
+        }
+    }
+}
+
 /// Adds the objects to the lists, sorted. `before` is the current status of the binding.
 pub(super) fn add(
     reading: &mut Reading,
@@ -49,7 +92,10 @@ pub(super) fn add(
 ) {
     // The API server stores whole seconds.
     let now = Time(jiff::Timestamp::from_second(now.as_second()).unwrap_or(now));
-    for object in differences {
+    for object in differences
+        .iter()
+        .filter(|object| !object.fields.is_empty())
+    {
         let identifier = ResourceIdentifier {
             envelope: object.envelope.as_deref().cloned(),
             ..identifier_of(&object.id)

@@ -164,6 +164,9 @@ impl Report<'_> {
             omitted.objects = reported.failed.len() - reading.failed.len();
             reading.conditions = reported.conditions;
         }
+        if let Some(before) = &self.binding.status {
+            differences::carry_over(&mut reading, manifests, before);
+        }
         differences::add(&mut reading, found, self.binding.status.as_ref(), self.now);
         reading.fit(omitted);
         self.reading(reading, &[]);

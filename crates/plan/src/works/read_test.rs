@@ -182,7 +182,8 @@ fn lists_are_sorted_over_all_works_and_then_cut() {
     assert_eq!(reading.failed[99].identifier.name, "m099");
     assert_eq!(
         reading.conditions[0].3,
-        "150 object(s) are not applied; the first is ConfigMap n/m000: why m000"
+        "150 object(s) are not applied; the first is ConfigMap n/m000: why m000; 50 object(s) omitted from the \
+         lists to limit the size of the status"
     );
 }
 

@@ -97,7 +97,7 @@ fn object_of(
         || entry
             .digest
             .as_deref()
-            // The digest of a Job may be followed by its state.
+            // The state of a Job, or a digest of ignored fields, may follow.
             .and_then(|record| record.split('/').next())
             .is_none_or(|digest| Digest::of_json(&manifest).is(digest));
     if !is_exact {

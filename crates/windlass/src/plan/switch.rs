@@ -105,7 +105,11 @@ fn of_object(object: ObjectPreview) -> Option<Effect> {
         false => Action::Update,
     };
     let is_new_template = member.pointer(TEMPLATE) != hub.pointer(TEMPLATE);
-    Some(Effect::new(id, action, fields, is_new_template))
+    let mut effect = Effect::new(id, action, fields, is_new_template);
+    effect
+        .message
+        .extend(object.warning.map(|warning| format!("; {warning}")));
+    Some(effect)
 }
 
 fn of_report(id: &ManifestId, listed: Vec<PatchDetail>) -> Effect {
@@ -126,6 +130,7 @@ fn of_report(id: &ManifestId, listed: Vec<PatchDetail>) -> Effect {
     )
 }
 
+const UNCHANGED: &str = "no field changes";
 const TEMPLATE: &str = "/spec/template";
 
 impl Effect {
@@ -134,7 +139,7 @@ impl Effect {
             && ["Deployment", "StatefulSet", "DaemonSet"].contains(&id.kind.as_str());
         let restarts_pods = rolls && is_new_template;
         let message = match (fields.is_empty(), restarts_pods) {
-            (true, _) if action == Action::TakeOver => "no field changes".to_owned(),
+            (true, _) if action == Action::TakeOver => UNCHANGED.to_owned(),
             (true, _) => String::new(),
             (false, true) => format!("{}; restarts Pods", fields.summary()),
             (false, false) => fields.summary(),
@@ -161,8 +166,7 @@ pub fn text(switches: &[Switch]) -> String {
         error,
     } in switches
     {
-        let is_quiet =
-            |effect: &&Effect| effect.action == Action::TakeOver && effect.fields.is_empty();
+        let is_quiet = |effect: &&Effect| effect.message == UNCHANGED;
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
             let action = match effect.action {
@@ -190,7 +194,7 @@ pub fn text(switches: &[Switch]) -> String {
         }
         match error {
             Some(why) => rows.push(cells([cluster, "-", "unknown", &line(why)])),
-            None if objects.is_empty() => rows.push(cells([cluster, "-", "-", "no field changes"])),
+            None if objects.is_empty() => rows.push(cells([cluster, "-", "-", UNCHANGED])),
             None => {}
         }
     }

@@ -98,10 +98,14 @@ impl App {
 
     /// The placement, and for one that picks clusters a disruption budget.
     pub fn write_placement(&self, fleet: &Fleet) {
-        let strategy = match self.runs {
+        let mut strategy = match self.runs {
             Some(_) => json!({ "type": "External" }),
             None => rolling(&json!(1)),
         };
+        // Nobody edits the members, so no fault may make the hub take its own writes for drift.
+        if self.name == "app-2" {
+            strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
+        }
         placement(fleet.server(HUB), &self.name, &self.policy, &strategy);
         if self.clusters.is_none() {
             let budget = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1",
