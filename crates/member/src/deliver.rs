@@ -18,7 +18,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use crate::claim::Intent;
 use crate::inventory::Inventory;
-use crate::item::{Facts, Item, Todo, WAIT, items};
+use crate::item::{Facts, Item, Todo, WAIT, items, outcome};
 use crate::jobs::JobState;
 use crate::member::{Member, belongs_to_another};
 use crate::outcome::{Desired, Outcome};
@@ -169,9 +169,12 @@ impl Member {
         self.find_additions(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;
         self.poll(&mut items);
-        let mut outcome = outcome(&items, pruned);
         let again = self.follow(&items, &facts).await;
-        outcome.retry = outcome.retry.into_iter().chain(again).min();
+        let mut outcome = Outcome {
+            leftovers: pruned.waits,
+            stuck: pruned.stuck,
+            ..outcome(&items, again.into_iter().chain(pruned.retry).min())
+        };
         if desired.mirror {
             for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
                 manifest.live = item.applied_object();
@@ -452,7 +455,7 @@ fn ending(work: &AppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
         .iter_mut()
         .filter(|item| item.problem.is_none())
         .for_each(|item| item.wait(message.clone()));
-    outcome(&items, Removed::default())
+    outcome(&items, None)
 }
 
 /// Whether something will be written on the cluster.
@@ -465,19 +468,4 @@ fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
             .inventory
             .surplus(items.iter().map(Item::id))
             .is_empty()
-}
-
-fn outcome(items: &[Item<'_>], pruned: Removed) -> Outcome {
-    Outcome {
-        manifests: items.iter().map(Item::outcome).collect(),
-        differences: items.iter().filter_map(Item::object_diff).collect(),
-        leftovers: pruned.waits,
-        stuck: pruned.stuck,
-        retry: items
-            .iter()
-            .filter_map(|item| item.retry)
-            .chain(pruned.retry)
-            .min(),
-        ..Outcome::default()
-    }
 }

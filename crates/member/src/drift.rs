@@ -40,7 +40,7 @@ const TRIES: usize = 8;
 const POLL: Duration = Duration::from_secs(30);
 
 /// What a live object is compared with.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(crate) enum Against {
     Manifest,
     DryRun { force: bool },

@@ -14,10 +14,10 @@ use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
-use windlass_status::managed_fields::{Fields, unite};
 
 use crate::field_path::{self, Extent};
 use crate::object::{FIELD_MANAGER, as_json, as_stored};
+use crate::ownership::owned_fields;
 use crate::schema::Schema;
 
 /// The field that an autoscaler changes.
@@ -121,39 +121,29 @@ impl Ignored {
                 _ => field_path::of_pointer(pointer),
             })
             .collect();
-        let owned = owned_fields(live, |manager| self.managers.contains(manager));
-        let (all, live) = (Value::Object(owned_fields(live, |_| true)), as_json(live));
-        paths.extend(field_path::of_fields(
-            &owned,
-            &all,
-            &changed.object,
-            &live,
-            extent,
-        ));
+        let values = as_json(live);
+        let owned = owned_fields(live, |entry| {
+            entry
+                .manager
+                .as_ref()
+                .is_some_and(|name| self.managers.contains(name))
+        });
+        if !owned.is_empty() {
+            let all = Value::Object(owned_fields(live, |entry| entry.manager.is_some()));
+            paths.extend(field_path::of_fields(
+                &owned,
+                &all,
+                &changed.object,
+                &values,
+                extent,
+            ));
+        }
+        let schema = Schema::of(&manifest.id);
         for path in paths {
-            field_path::copy(
-                Schema::of(&manifest.id),
-                "",
-                &path,
-                &mut changed.object,
-                &live,
-            );
+            field_path::copy(schema, "", &path, &mut changed.object, &values);
         }
         Cow::Owned(changed)
     }
-}
-
-/// The fields that some managers own.
-fn owned_fields(live: &DynamicObject, counts: impl Fn(&str) -> bool) -> Fields {
-    let mut all = Fields::new();
-    for entry in live.metadata.managed_fields.iter().flatten() {
-        if entry.manager.as_deref().is_some_and(&counts)
-            && let Some(fields) = entry.fields_v1.as_ref().and_then(|set| set.0.as_object())
-        {
-            unite(&mut all, fields);
-        }
-    }
-    all
 }
 
 fn matches(rule: &IgnoredDifferences, id: &ManifestId) -> bool {

@@ -128,17 +128,15 @@ impl Member {
                 && has_hash_of(live, item.manifest)
                 && first_difference(&item.manifest_for(live), live).is_none()
         };
-        if item.comparison.is_none()
-            && !(is_ours && self.is_clean(item, live, facts))
-            && (item.is_conditional || is_doubtful())
-        {
+        let is_clean = is_ours && self.is_clean(item, live, facts);
+        if item.comparison.is_none() && !is_clean && (item.is_conditional || is_doubtful()) {
             item.todo = Todo::Compare;
         } else if is_ours && item.is_conditional && item.differences().is_some() {
             item.todo = Todo::KeepDrift(existing.basis.note);
             item.listed_as = Some(DiffKind::Drift);
             item.is_unmarked = !has_label(live) || !is_owned_by(live, &facts.work_uid);
         } else {
-            self.needs(item, live, existing, facts);
+            self.needs(item, live, existing, is_clean, facts);
         }
     }
 
@@ -171,6 +169,7 @@ impl Member {
         item: &mut Item<'_>,
         live: &Arc<DynamicObject>,
         existing: Existing,
+        is_clean: bool,
         facts: &Facts,
     ) {
         let basis = &existing.basis;
@@ -178,10 +177,7 @@ impl Member {
             if !existing.is_ours() {
                 item.differences()
                     .map_or(Content::Equal, |_| Content::Changed)
-            } else if basis.note.is_none()
-                && basis.migration.is_none()
-                && self.is_clean(item, live, facts)
-            {
+            } else if is_clean && basis.note.is_none() && basis.migration.is_none() {
                 Content::Equal
             } else if has_hash_of(live, item.manifest) {
                 Content::Changed
@@ -218,7 +214,8 @@ impl Member {
     pub(crate) fn inspect_again(&self, item: &mut Item<'_>, facts: &Facts) {
         let todo = std::mem::replace(&mut item.todo, Todo::Nothing);
         if let (Todo::Apply(basis), Some(live)) = (todo, item.live.clone()) {
-            self.needs(item, &live, Existing::ours(basis, facts), facts);
+            let is_clean = self.is_clean(item, &live, facts);
+            self.needs(item, &live, Existing::ours(basis, facts), is_clean, facts);
         }
     }
 

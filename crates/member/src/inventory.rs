@@ -27,6 +27,12 @@ pub fn id_of(entry: &AppliedResourceMeta) -> ManifestId {
     }
 }
 
+/// The digest of the manifest that an entry records, without the state of a Job or the second digest that may follow.
+#[must_use]
+pub fn digest_of(entry: &AppliedResourceMeta) -> Option<&str> {
+    entry.digest.as_deref()?.split('/').next()
+}
+
 impl Inventory {
     /// From the entries in a status.
     #[must_use]

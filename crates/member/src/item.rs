@@ -23,11 +23,11 @@ use windlass_status::kubefleet::manifest_hash;
 
 use crate::field_path::Extent;
 use crate::ignored::{self, Ignored};
-use crate::inventory::Inventory;
+use crate::inventory::{Inventory, digest_of};
 use crate::jobs::JobState;
 use crate::memory::Comparison;
 use crate::object::{annotation, has_hash_of, state_of};
-use crate::outcome::Desired;
+use crate::outcome::{Desired, Outcome};
 
 /// How long to wait for another object before the next look, if no change is reported.
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
@@ -215,6 +215,20 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
     items
 }
 
+/// The result of a pass. `again` is when to retry for a reason other than an item.
+pub(crate) fn outcome(items: &[Item<'_>], again: Option<Duration>) -> Outcome {
+    Outcome {
+        manifests: items.iter().map(Item::outcome).collect(),
+        differences: items.iter().filter_map(Item::object_diff).collect(),
+        retry: items
+            .iter()
+            .filter_map(|item| item.retry)
+            .chain(again)
+            .min(),
+        ..Outcome::default()
+    }
+}
+
 impl Item<'_> {
     /// Skips the item in this pass.
     pub fn stop(&mut self, reason: ManifestReason, message: String, retry: Option<Duration>) {
@@ -241,11 +255,8 @@ impl Item<'_> {
 
     /// Whether an entry of the inventory records that this manifest was applied.
     pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
-        let first = entry
-            .digest
-            .as_deref()
-            .and_then(|record| record.split('/').next());
-        first.is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
+        digest_of(entry)
+            .is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
     }
 
     /// The digest for its entry. If drift is kept, the manifest's own digest comes first, so that other rules for

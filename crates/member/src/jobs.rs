@@ -11,7 +11,7 @@
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
-use windlass_render::availability::Availability;
+use windlass_render::availability::{Availability, holds};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 const TTL: &str = "/spec/ttlSecondsAfterFinished";
@@ -28,14 +28,7 @@ pub(crate) enum JobState {
 impl JobState {
     /// None unless the object is a Job with a TTL.
     pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
-        let has = |type_: &str| {
-            let mut all = live.data["status"]["conditions"]
-                .as_array()
-                .into_iter()
-                .flatten();
-            all.any(|condition| condition["type"] == type_ && condition["status"] == "True")
-        };
-        has_ttl(id, &live.data).then(|| match (has("Failed"), has("Complete")) {
+        has_ttl(id, &live.data).then(|| match (holds(live, "Failed"), holds(live, "Complete")) {
             (true, _) => Self::Failed,
             (false, true) => Self::Finished,
             (false, false) => Self::Unfinished,

@@ -13,6 +13,7 @@
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
@@ -71,13 +72,21 @@ pub(crate) fn takeover_fields_except(
 
 /// The fields that a manager owns by apply.
 fn applied_by(live: &DynamicObject, field_manager: &str) -> Fields {
-    let entries = live.metadata.managed_fields.iter().flatten();
-    let applied = entries.filter(|entry| {
+    owned_fields(live, |entry| {
         entry.manager.as_deref() == Some(field_manager)
             && entry.operation.as_deref() == Some("Apply")
-    });
+    })
+}
+
+/// The union of the matching entries of an object's managedFields.
+pub(crate) fn owned_fields(
+    live: &DynamicObject,
+    matches: impl Fn(&ManagedFieldsEntry) -> bool,
+) -> Fields {
+    let entries = live.metadata.managed_fields.iter().flatten();
+    let matching = entries.filter(|entry| matches(entry));
     let mut all = Map::new();
-    for fields in applied.filter_map(|entry| entry.fields_v1.as_ref()?.0.as_object()) {
+    for fields in matching.filter_map(|entry| entry.fields_v1.as_ref()?.0.as_object()) {
         unite(&mut all, fields);
     }
     all

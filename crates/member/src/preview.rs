@@ -4,6 +4,7 @@ use futures::FutureExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
+use windlass_api::placement::ComparisonOption;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -151,7 +152,7 @@ impl Member {
         live: &DynamicObject,
         facts: &Facts,
     ) -> Option<String> {
-        if !facts.apply.keeps_drift() || Against::from(facts.apply.comparison) != Against::Manifest
+        if !facts.apply.keeps_drift() || facts.apply.comparison != ComparisonOption::FullComparison
         {
             return None;
         }

@@ -1,14 +1,15 @@
 //! A pass for the strategy ReportDiff. It writes nothing: no object, no owner reference and no AppliedWork.
 
-use futures::FutureExt;
 use std::sync::Arc;
+
+use futures::FutureExt;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{AppliedWork, AppliedWorkSpec};
 use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::{Manifest, Problem};
 
-use crate::item::{Facts, Item, items};
+use crate::item::{Facts, Item, items, outcome};
 use crate::member::Member;
 use crate::outcome::{Desired, Outcome};
 use crate::resolve::defines;
@@ -50,16 +51,7 @@ impl Member {
                 (item.problem.is_none() && item.deleted_job.is_none()).then_some(DiffKind::Diff);
         }
         let again = self.follow(&items, facts).await;
-        Ok(Outcome {
-            manifests: items.iter().map(Item::outcome).collect(),
-            differences: items.iter().filter_map(Item::object_diff).collect(),
-            retry: items
-                .iter()
-                .filter_map(|item| item.retry)
-                .chain(again)
-                .min(),
-            ..Outcome::default()
-        })
+        Ok(outcome(&items, again))
     }
 
     /// Reads the objects of all items. Afterwards, an item without a problem and without an object is missing.

@@ -273,7 +273,9 @@ fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a Value> {
     list.iter().find(|condition| condition["type"] == type_)
 }
 
-fn holds(live: &DynamicObject, type_: &str) -> bool {
+/// Whether an object's condition of that type is True.
+#[must_use]
+pub fn holds(live: &DynamicObject, type_: &str) -> bool {
     condition(live, type_).is_some_and(|condition| condition["status"] == "True")
 }
 

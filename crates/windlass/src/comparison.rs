@@ -7,7 +7,7 @@ use futures::{FutureExt, Stream, StreamExt, stream};
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::Stage;
-use windlass_api::placement::{PatchDetail, ResourceIdentifier};
+use windlass_api::placement::PatchDetail;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, Gate};
@@ -15,6 +15,7 @@ use windlass_hub::preview::Target;
 use windlass_member::preview::{ObjectPreview, Question};
 use windlass_member::{Desired, Member, MemberOptions};
 use windlass_plan::binding_status::report::ignored;
+use windlass_plan::identifier::id_of;
 use windlass_plan::lists;
 use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::protection::is_protected;
@@ -41,7 +42,6 @@ pub struct Comparison<'a> {
 }
 
 /// The result for one cluster.
-#[derive(Default)]
 pub struct Compared {
     pub cluster: String,
     /// What the cluster itself has answered.
@@ -138,22 +138,12 @@ fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
         .chain(diffed.map(|of| (of.identifier, of.observed_diffs)));
     Compared {
         reported: all
-            .map(|(id, fields)| (id_of(id), fields.unwrap_or_default()))
+            .map(|(id, fields)| (id_of(&id), fields.unwrap_or_default()))
             .collect(),
         error: (!is_complete).then(|| {
             format!("{why}; run windlass diff with --cluster {cluster} --member-kubeconfig FILE")
         }),
         objects: Vec::new(),
         cluster,
-    }
-}
-
-fn id_of(id: ResourceIdentifier) -> ManifestId {
-    ManifestId {
-        group: id.group.unwrap_or_default(),
-        version: id.version,
-        kind: id.kind,
-        namespace: id.namespace,
-        name: id.name,
     }
 }

@@ -92,7 +92,7 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     let comparison = Comparison {
         placement: &state.picture.placement,
         question: Question::Differences,
-        members: Members::of(&hub).await?,
+        members: Members::new(&hub, state.picture.clusters.clone())?,
         member,
     };
     let (mut differs, mut incomplete) = (false, 0);

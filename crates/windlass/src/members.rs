@@ -43,13 +43,18 @@ impl Members {
     /// # Errors
     /// When they can't be listed.
     pub async fn of(hub: &Client) -> Result<Self, Failure> {
-        let mut clusters = list::<MemberCluster>(&Api::all(hub.clone()), None)
+        let clusters = list::<MemberCluster>(&Api::all(hub.clone()), None)
             .await
             .map_err(|error| api_failure("reading the member clusters", &error))?;
-        clusters.sort_by_key(ResourceExt::name_any);
+        Self::new(hub, clusters.into_iter().map(Arc::new).collect())
+    }
+
+    /// As [`Self::of`], for a caller that has already listed them.
+    pub fn new(hub: &Client, mut clusters: Vec<Arc<MemberCluster>>) -> Result<Self, Failure> {
+        clusters.sort_by_key(|cluster| cluster.name_any());
         Ok(Self {
             hub: hub.clone(),
-            clusters: clusters.into_iter().map(Arc::new).collect(),
+            clusters,
             requests: RequestCounter::new(&Registry::new())?,
         })
     }

@@ -10,6 +10,7 @@ use windlass_api::placement::{
 };
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::report::ManifestOutcome;
+use windlass_status::conditions::time;
 
 use crate::identifier::identifier_of;
 use crate::works::read::{Reading, diffs_message};
@@ -90,8 +91,7 @@ pub(super) fn add(
     before: Option<&BindingStatus>,
     now: jiff::Timestamp,
 ) {
-    // The API server stores whole seconds.
-    let now = Time(jiff::Timestamp::from_second(now.as_second()).unwrap_or(now));
+    let now = time(now);
     for object in differences
         .iter()
         .filter(|object| !object.fields.is_empty())

@@ -6,7 +6,7 @@ use serde_json::Value;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{Discovery, Writer};
 use windlass_member::extract::manifest_of;
-use windlass_member::inventory::id_of;
+use windlass_member::inventory::{digest_of, id_of};
 use windlass_member::object::{FIELD_MANAGER, is_owned_by};
 use windlass_plan::selection::order;
 use windlass_render::manifest::ManifestId;
@@ -94,12 +94,7 @@ fn object_of(
     let manifest = manifest_of(live).ok_or(changed)?;
     // The server gives every Namespace a finalizer in its spec, whatever is applied.
     let is_exact = id_of(entry).kind == "Namespace"
-        || entry
-            .digest
-            .as_deref()
-            // The state of a Job, or a digest of ignored fields, may follow.
-            .and_then(|record| record.split('/').next())
-            .is_none_or(|digest| Digest::of_json(&manifest).is(digest));
+        || digest_of(entry).is_none_or(|digest| Digest::of_json(&manifest).is(digest));
     if !is_exact {
         return Err(changed);
     }

@@ -64,7 +64,7 @@ pub async fn read(hub: &Client, state: &HubState) -> Result<Vec<Switch>, Failure
     let comparison = Comparison {
         placement,
         question: Question::Delivery,
-        members: Members::of(hub).await?,
+        members: Members::new(hub, state.picture.clusters.clone())?,
         member: None,
     };
     Ok(comparison.all(targets).map(of_cluster).collect().await)
