@@ -37,7 +37,7 @@ pub struct ConnectOptions {
     pub request_timeout: Duration,
     /// Limit for the TCP and TLS handshakes.
     pub connect_timeout: Duration,
-    /// Whether only GET requests are sent.
+    /// Whether only GET requests and dry runs of patches are sent.
     pub read_only: bool,
     /// Limit for the requests per second; none: no limit.
     pub rate: Option<Rate>,

@@ -33,7 +33,7 @@ impl TransportLayer {
         }
     }
 
-    /// Sends only GET requests, which can't change anything.
+    /// Sends only GET requests and dry runs of patches, which can't change anything.
     #[must_use]
     pub fn read_only(mut self, read_only: bool) -> Self {
         self.read_only = read_only;

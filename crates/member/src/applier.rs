@@ -66,7 +66,7 @@ impl Applier {
     /// See [`Refusal`].
     pub async fn apply(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
         let migrated = self.migrate(what, what.migration).await?;
-        // The migration has checked the version on which the apply depends, and has made a new one.
+        // The migration has checked the resourceVersion and changed it, so a conditional apply needs the new one.
         let moved_on = migrated
             .filter(|_| what.object.metadata.resource_version.is_some())
             .map(|version| {

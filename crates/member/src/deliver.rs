@@ -110,7 +110,7 @@ impl Member {
             return Ok(Passed::Done(refused));
         }
         let work = self.work_or_empty(desired).await?;
-        // Only the binding remembers that a version is unknown, so a report must not replace that.
+        // Only the binding's status records an unknown version. A report of differences would erase that record.
         let why = Unknown::Version;
         if known.is_some_and(|known| judge(&work, desired.digest, known) == Standing::Kept(why)) {
             let record = text_of(&work).unwrap_or_default().to_owned();

@@ -38,7 +38,7 @@ const MARKS: [&str; 4] = [
     labels::IGNORE_FIELD_MANAGERS,
 ];
 
-/// The parts that are compared of a version of the manifest's object.
+/// Reduces the hub's or the cluster's version of an object to the parts that are compared.
 #[must_use]
 pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
     let counted = |field: &str| {

@@ -2,7 +2,7 @@
 //!
 //! | comparisonOption | the live object is compared with |
 //! |---|---|
-//! | PartialComparison | the result of a dry run of the apply, so the cluster's defaults and webhooks are no difference |
+//! | PartialComparison | the result of a dry run of the apply, so the cluster's defaults and webhooks don't count |
 //! | PartialComparison, if the cluster rejects the dry run | an estimate of that result |
 //! | FullComparison | the manifest |
 //!
@@ -36,7 +36,7 @@ use crate::unmarked::{Coverage, Read, fingerprint};
 
 /// How often a comparison starts again because the object has changed.
 const TRIES: usize = 8;
-/// How often objects are compared whose changes no watch reports.
+/// Interval between comparisons of objects that can't be watched.
 const POLL: Duration = Duration::from_secs(30);
 
 /// What a live object is compared with.
@@ -99,7 +99,7 @@ impl Member {
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
-        // A doubt about an object that is always applied concerns only what an apply would change.
+        // With whenToApply Always, this comparison only decides whether an apply is needed.
         let option = match matches!(item.todo, Todo::Compare) && !item.is_conditional {
             true => ComparisonOption::PartialComparison,
             false => facts.apply.comparison,

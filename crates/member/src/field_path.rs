@@ -41,7 +41,7 @@ pub(crate) fn of_fields(
     extent: Extent,
 ) -> Vec<Vec<Step>> {
     let mut elements: Vec<_> = fields.iter().filter(|(key, _)| *key != ".").collect();
-    // Items are inserted at their positions, so the first must come first.
+    // Items are inserted at their positions, so they must be in the order of the live list.
     elements.sort_by_cached_key(|(element, _)| position(element, live));
     let mut paths = Vec::new();
     for (element, below) in elements {

@@ -35,7 +35,7 @@ impl JobState {
         })
     }
 
-    /// The digest for the Job's entry. The rules for ignored fields are not in it, because they must not run it again.
+    /// The digest for the Job's entry. It omits the rules for ignored fields, so a new rule does not rerun the Job.
     pub fn record(self, manifest: &Manifest) -> String {
         let state = if self == Self::Failed {
             "Failed"

@@ -41,7 +41,7 @@ pub struct ObjectPreview {
     pub is_takeover: bool,
     /// Why it can't be compared, or why a delivery would not apply it.
     pub problem: Option<String>,
-    /// Why the result may not be the whole truth.
+    /// Says that the result is an estimate, or that drift would remain after the apply.
     pub warning: Option<String>,
 }
 

@@ -41,7 +41,7 @@ struct Kind {
 
 /// What a Work has read of one kind.
 struct Reads {
-    /// Digest of the desired state. Another one may write, so it reads again.
+    /// Digest of the desired state. A new desired state may cause writes, so it gets fresh reads.
     desired: Digest,
     /// None for objects that did not exist.
     objects: HashMap<ObjectKey, Option<Stored>>,

@@ -374,7 +374,7 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
     plan_rolling(&view, now)
 }
 
-/// A cluster that has only drifted probably serves, so it must not get new content at once as a failed one does.
+/// A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its turn.
 fn with_drift(readiness: Readiness, binding: &Wanted) -> Readiness {
     match (
         readiness,
