@@ -115,25 +115,29 @@ async fn a_server_restored_from_a_backup_is_listed_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_restored_server_may_have_passed_the_known_version_when_it_is_back() {
-    let kind = Kind::default();
-    kind.put("a", "a");
-    let mut f = Fixture::start(&kind);
-    f.next().await;
-    f.watching().await;
-    let backup = kind.back_up();
-    kind.put("b", "b");
-    assert_eq!(f.next().await, "add n/b");
-
-    kind.break_down(503);
-    clock::sleep(Duration::from_secs(4)).await;
-    kind.restore(backup);
-    for _ in 0..5 {
+    for seconds in [1, 2, 4] {
+        let kind = Kind::default();
         kind.put("a", "a");
+        let mut f = Fixture::start(&kind);
+        f.next().await;
+        f.watching().await;
+        let backup = kind.back_up();
+        kind.put("b", "b");
+        assert_eq!(f.next().await, "add n/b");
+
+        kind.break_down(503);
+        clock::sleep(Duration::from_secs(seconds)).await;
+        kind.restore(backup);
+        for _ in 0..5 {
+            kind.put("a", "a");
+        }
+        kind.recover();
+        f.watching().await;
+        assert_eq!(f.kind.lists(), 2, "after an outage of {seconds} s");
+        let mut told = vec![f.next().await, f.next().await];
+        told.sort();
+        assert_eq!(told, ["change n/a", "delete n/b"]);
     }
-    kind.recover();
-    let mut told = vec![f.next().await, f.next().await];
-    told.sort();
-    assert_eq!(told, ["change n/a", "delete n/b"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | ends after its normal time | the next watch, at once: an idle fleet costs nothing else |
 //! | ends early, or fails | the server is asked for its version; if that is lower than the known one, another list |
-//! | ends because the server was away for some seconds | another list: the server's versions may have exceeded the known one |
+//! | ends early, and the server does not answer that question at once | another list: the server's versions may have exceeded the known one |
 //! | does not end after its normal time | another list: the connection was dead for an unknown time |
 //! | continues from a version that the server no longer has (410) | another list |
 
@@ -123,7 +123,7 @@ where
                 End::Stale(error) => return self.failed(error).await,
                 End::Early(error) => {
                     self.failed(error).await;
-                    if self.has_gone_back(&version).await {
+                    if self.may_be_restored(&version).await {
                         return;
                     }
                 }
@@ -188,16 +188,19 @@ where
         }
     }
 
-    /// Whether the server may not have reached the last known version. Asks until it answers, or until it has been
-    /// away for so long that its answer would prove nothing.
-    async fn has_gone_back(&mut self, known: &str) -> bool {
-        while !self.outage.is_long() {
-            match self.source.version().await {
-                Ok(version) => return is_below(version.as_deref(), known),
-                Err(failure) => self.failed(Some(failure.error)).await,
+    /// Whether the server may have been restored. Its version disproves that only if it answers at once: a restored
+    /// server exceeds the known version within moments.
+    async fn may_be_restored(&mut self, known: &str) -> bool {
+        if self.outage.is_long() {
+            return true;
+        }
+        match self.source.version().await {
+            Ok(version) => self.outage.is_long() || is_below(version.as_deref(), known),
+            Err(failure) => {
+                self.failed(Some(failure.error)).await;
+                true
             }
         }
-        true
     }
 
     /// Records an error, and waits before another attempt.
