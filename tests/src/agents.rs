@@ -47,6 +47,8 @@ pub enum Behaviour {
 
 #[derive(Default)]
 struct State {
+    /// Locked while the status of a Work is written.
+    turns: BTreeMap<String, Arc<tokio::sync::Mutex<()>>>,
     behaviours: BTreeMap<String, Behaviour>,
     works: BTreeMap<String, Work>,
     internals: BTreeMap<String, InternalMemberCluster>,
@@ -411,6 +413,13 @@ impl Inner {
                     return;
                 }
             }
+        }
+        // An answer to an older state of the Work must not overwrite a later answer.
+        let turn = Arc::clone(self.lock().turns.entry(key(&work)).or_default());
+        let _turn = turn.lock().await;
+        let is_later = |now: &Work| now.metadata.generation > work.metadata.generation;
+        if self.lock().works.get(&key(&work)).is_some_and(is_later) {
+            return;
         }
         let api: Api<Work> = Api::namespaced(self.hub.clone(), &namespace);
         let patch = json!({"status": status_of(&work, behaviour)});
