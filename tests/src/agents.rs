@@ -48,7 +48,7 @@ pub enum Behaviour {
 #[derive(Default)]
 struct State {
     /// Locked while the status of a Work is written.
-    turns: BTreeMap<String, Arc<tokio::sync::Mutex<()>>>,
+    status_locks: BTreeMap<String, Arc<tokio::sync::Mutex<()>>>,
     behaviours: BTreeMap<String, Behaviour>,
     works: BTreeMap<String, Work>,
     internals: BTreeMap<String, InternalMemberCluster>,
@@ -415,8 +415,8 @@ impl Inner {
             }
         }
         // An answer to an older state of the Work must not overwrite a later answer.
-        let turn = Arc::clone(self.lock().turns.entry(key(&work)).or_default());
-        let _turn = turn.lock().await;
+        let status_lock = Arc::clone(self.lock().status_locks.entry(key(&work)).or_default());
+        let _guard = status_lock.lock().await;
         let is_later = |now: &Work| now.metadata.generation > work.metadata.generation;
         if self.lock().works.get(&key(&work)).is_some_and(is_later) {
             return;

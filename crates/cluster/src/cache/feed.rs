@@ -8,7 +8,7 @@
 //! |---|---|
 //! | ends after its normal time | the next watch, at once: an idle fleet costs nothing else |
 //! | ends early, or fails | the server is asked for its version; if that is lower than the known one, another list |
-//! | ends early, and the server does not answer that question at once | another list: the server's versions may have exceeded the known one |
+//! | ends early, and the server does not report its version within a second | another list: the server's versions may have exceeded the known one |
 //! | does not end after its normal time | another list: the connection was dead for an unknown time |
 //! | continues from a version that the server no longer has (410) | another list |
 
@@ -188,8 +188,8 @@ where
         }
     }
 
-    /// Whether the server may have been restored. Its version disproves that only if it answers at once: a restored
-    /// server exceeds the known version within moments.
+    /// Whether the server may have been restored. A restored server soon exceeds the known version, so only a prompt
+    /// answer to the first request counts.
     async fn may_be_restored(&mut self, known: &str) -> bool {
         if self.outage.is_long() {
             return true;

@@ -11,7 +11,7 @@ const SHORTEST: Duration = Duration::from_millis(500);
 const LONGEST: Duration = Duration::from_secs(30);
 /// Fraction by which a pause varies randomly.
 const JITTER: f64 = 0.3;
-/// An API server needs longer than this to start. A small one can be restored in less than 3 s.
+/// A restore includes a start of the API server, which takes longer than this.
 const RESTORED: Duration = Duration::from_secs(1);
 
 /// See the module.
