@@ -46,6 +46,9 @@ func removeFleet(dir string) error {
 	var clients, servers, stores []*process
 	for _, p := range all {
 		switch {
+		case p.Name == nodeProcess:
+			// unshare ignores SIGTERM while it waits for its child.
+			killAll([]*process{p})
 		case isEtcd(p.Name):
 			stores = append(stores, p)
 		case isAPIServer(p.Name):
@@ -106,7 +109,9 @@ func control(ctx context.Context, command, dir, name string) error {
 	if cluster, found := strings.CutSuffix(name, "-controller-manager"); found && (command == "pause" || command == "resume") {
 		name, running = cluster, name
 	}
-	if !slices.Contains(clusterNames(present.Members), name) {
+	if name == nodeProcess && (command == "stop" || command == "start") {
+		running = name
+	} else if !slices.Contains(clusterNames(present.Members), name) {
 		return fmt.Errorf("no control plane %q in %s", name, dir)
 	}
 	unlock, err := lockDirectory(dir)
@@ -159,6 +164,9 @@ func stop(p *process) error {
 // startAgain runs an API server as it ran before, on the same port and data. While it was stopped, some
 // connection may have been given its port; such a one soon goes.
 func startAgain(ctx context.Context, p *process) error {
+	if p.Name == nodeProcess {
+		return startNode(ctx, p.dir, p.Command)
+	}
 	api, err := clientOf(p)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -195,18 +194,15 @@ func TestFreePortsDiffer(t *testing.T) {
 }
 
 func TestStagingModulesHaveTheMatchingVersion(t *testing.T) {
-	for _, m := range modules("v1.34.4") {
-		if m.name == "k8s.io/kubernetes" && m.staging != "v0.34.4" {
-			t.Fatalf("staging modules at %s", m.staging)
-		}
+	if r, err := recipeOf("kubectl", "v1.34.4"); err != nil || r.staging != "v0.34.4" {
+		t.Fatalf("staging modules at %s: %v", r.staging, err)
 	}
 }
 
 func TestAProductIsBuiltOnceAndNeverHalf(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tools", "key")
-	p := product{dir: dir, last: filepath.Join(dir, "bin", "helm"), what: "a test", report: "built a test"}
 	builds, fails := 0, true
-	build := func(_ context.Context, work string) error {
+	build := func(work string) error {
 		builds++
 		if exists(filepath.Join(work, "left")) {
 			t.Fatal("a build began in what another had left")
@@ -222,20 +218,20 @@ func TestAProductIsBuiltOnceAndNeverHalf(t *testing.T) {
 		}
 		return nil
 	}
-	if err := buildOnce(t.Context(), p, build); err == nil || exists(p.dir) || exists(p.dir+".building") {
+	if err := createOnce(t.Context(), dir, build); err == nil || exists(dir) || exists(dir+".building") {
 		t.Fatalf("a build that failed left something, or told nothing: %v", err)
 	}
 	// Left by a build that was killed.
-	if err := os.MkdirAll(filepath.Join(p.dir+".building", "left"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir+".building", "left"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	fails = false
 	for range 2 {
-		if err := buildOnce(t.Context(), p, build); err != nil {
+		if err := createOnce(t.Context(), dir, build); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if builds != 2 || !exists(p.last) {
-		t.Fatalf("%d builds, and what was built is there: %v", builds, exists(p.last))
+	if builds != 2 || !exists(filepath.Join(dir, "bin", "helm")) {
+		t.Fatalf("%d builds, and what was built is there: %v", builds, exists(filepath.Join(dir, "bin", "helm")))
 	}
 }

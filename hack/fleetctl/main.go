@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 )
 
@@ -25,12 +26,21 @@ const usage = `fleet: real control planes on 127.0.0.1, for tests and for the de
                                     (hub-controller-manager, member-1-controller-manager, ...)
   hack/fleet backup DIR NAME        back up the data of one control plane while it keeps running
   hack/fleet restore DIR NAME       restore the backup; requires a fleet with WINDLASS_OWN_ETCD
-  hack/fleet build                  build all programs once; they are cached by version
-  hack/fleet bin                    print the directory of the control plane programs and kubectl, building
-                                    them if needed
-  hack/fleet tools                  print the directory of Helm and the OCI registry, building them if needed
+  hack/fleet node DIR IMAGE...      join a real node to the hub, with these image archives; requires root, runc and
+                                    --hub-controllers all; "stop DIR node" and "start DIR node" restart it
+  hack/fleet bin                    print a directory with the control plane programs and kubectl
+  hack/fleet tools                  print a directory with Helm and the OCI registry
+  hack/fleet build                  get the programs of both directories in advance
+  hack/fleet program NAME [ARCH]    print the path of one program, such as kubectl or helm
 
-WINDLASS_KUBERNETES_VERSION chooses the version (default ` + defaultKubernetes + `).
+Each program comes from the first of these sources that has it. Downloads and builds are cached.
+
+  1. the directory in KUBEBUILDER_ASSETS; its kube-apiserver sets the version
+  2. a download with setup-envtest, whose archives have etcd, kube-apiserver and kubectl
+  3. a build from source
+
+WINDLASS_KUBERNETES_VERSION chooses the version, such as 1.34 or 1.34.4 (default ` + defaultKubernetes + `).
+WINDLASS_ENVTEST_INDEX sets the URL of setup-envtest's index; "off" turns downloads off.
 WINDLASS_CACHE sets the cache directory for programs (default: windlass in the user's cache directory).
 WINDLASS_OWN_ETCD=1 gives each control plane its own etcd.
 WINDLASS_FLAGS_KUBE_APISERVER adds flags to kube-apiserver. Use the same pattern for other programs.
@@ -53,24 +63,8 @@ func run(ctx context.Context, args []string) error {
 	}
 	command, rest := args[0], args[1:]
 	switch command {
-	case "build":
-		if _, err := ensurePrograms(ctx); err != nil {
-			return err
-		}
-		_, err := ensureTools(ctx)
-		return err
-	case "bin":
-		programs, err := ensurePrograms(ctx)
-		if err == nil {
-			fmt.Println(programs.bin)
-		}
-		return err
-	case "tools":
-		bin, err := ensureTools(ctx)
-		if err == nil {
-			fmt.Println(bin)
-		}
-		return err
+	case "build", "bin", "tools", "program":
+		return printPrograms(ctx, command, rest)
 	case "up":
 		return runUp(ctx, rest)
 	}
@@ -84,6 +78,8 @@ func run(ctx context.Context, args []string) error {
 	switch command {
 	case "down":
 		return down(dir)
+	case "node":
+		return addNode(ctx, dir, rest[1:])
 	case "status":
 		return printStatus(dir)
 	case "stop", "start", "pause", "resume":
@@ -98,6 +94,36 @@ func run(ctx context.Context, args []string) error {
 		return recoverPlane(ctx, command, dir, rest[1])
 	}
 	return fmt.Errorf("unknown command %q; see fleet help", command)
+}
+
+func printPrograms(ctx context.Context, command string, args []string) error {
+	f, err := newFinder(ctx)
+	if err != nil {
+		return err
+	}
+	var path string
+	switch command {
+	case "build":
+		if _, err = f.stages(ctx); err == nil {
+			_, err = f.folder(ctx, slices.Concat(controlPlane, chartTools))
+		}
+		return err
+	case "bin":
+		path, err = f.folder(ctx, controlPlane)
+	case "tools":
+		path, err = f.folder(ctx, chartTools)
+	default:
+		if len(args) == 2 {
+			f.arch = args[1]
+		} else if len(args) != 1 {
+			return errors.New("program needs a name; see fleet help")
+		}
+		path, err = f.find(ctx, args[0])
+	}
+	if err == nil {
+		fmt.Println(path)
+	}
+	return err
 }
 
 func runUp(ctx context.Context, args []string) error {

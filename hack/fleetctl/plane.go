@@ -59,11 +59,7 @@ func (f *fleet) startMember(ctx context.Context, name string, number int) error 
 		return err
 	}
 	config := kubeconfigFile(f.dir, name)
-	// Port 0 switches their servers off: nobody reads their metrics, and no port can be taken.
-	scheduler, err := startProcess(f.dir, name+"-scheduler", []string{
-		f.programs.path("kube-scheduler"), "--kubeconfig=" + config, "--leader-elect=false",
-		"--bind-address=127.0.0.1", "--secure-port=0",
-	})
+	scheduler, err := startProcess(f.dir, name+"-scheduler", schedulerCommand(f.programs.path("kube-scheduler"), config))
 	if err != nil {
 		return err
 	}
@@ -79,6 +75,11 @@ func (f *fleet) startMember(ctx context.Context, name string, number int) error 
 		return err
 	}
 	return p.waitAccount(ctx, needed)
+}
+
+// schedulerCommand turns the scheduler's server off with port 0, because nothing reads its metrics.
+func schedulerCommand(program, kubeconfig string) []string {
+	return []string{program, "--kubeconfig=" + kubeconfig, "--leader-elect=false", "--bind-address=127.0.0.1", "--secure-port=0"}
 }
 
 func (f *fleet) startAPIServer(ctx context.Context, name string, flags ...string) (*plane, error) {

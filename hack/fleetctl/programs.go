@@ -1,313 +1,211 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
-	"syscall"
 	"time"
 )
 
-const (
-	defaultKubernetes = "v1.36.3"
-	etcdVersion       = "v3.6.16"
-	kwokVersion       = "v0.8.0"
+const defaultKubernetes = "v1.36"
+
+// patches has the release to build if only a minor version is chosen. For other minor versions, it is the first one.
+var patches = map[string]string{"v1.34": "4", "v1.35": "4", "v1.36": "3", "v1.37": "2"}
+
+var (
+	// inEnvtest lists the programs in envtest's archives.
+	inEnvtest    = []string{"etcd", "kube-apiserver", "kubectl"}
+	forHub       = slices.Concat(inEnvtest, []string{"kube-controller-manager"})
+	controlPlane = slices.Concat(forHub, []string{"kube-scheduler", "kwok"})
+	chartTools   = []string{"helm", "registry"}
+
+	chosenVersion = regexp.MustCompile(`^v1\.[0-9]+(\.[0-9]+)?$`)
+	release       = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 )
 
-// programs says where the built programs and kwok's stages are.
-type programs struct {
-	bin    string
-	stages string
+// finder takes each program from the first source that has it: KUBEBUILDER_ASSETS, setup-envtest, a build.
+type finder struct {
+	cache  string
+	assets string
+	index  string // the URL of envtest's index; empty for the default, "off" for no downloads
+	arch   string
+	// kubernetes is a minor version, or a release.
+	kubernetes string
+	report     reporter
+	// triedDownload prevents a second attempt for the next program.
+	triedDownload bool
 }
 
-func (p programs) path(name string) string { return filepath.Join(p.bin, name) }
-
-var released = regexp.MustCompile(`^v1\.[0-9]+\.[0-9]+$`)
-
-func kubernetesVersion() string {
-	if version := os.Getenv("WINDLASS_KUBERNETES_VERSION"); version != "" {
-		return version
-	}
-	return defaultKubernetes
-}
-
-func cacheDir() (string, error) {
-	if dir := os.Getenv("WINDLASS_CACHE"); dir != "" {
-		return filepath.Abs(dir)
-	}
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return "", fmt.Errorf("no cache directory, set WINDLASS_CACHE: %w", err)
-	}
-	return filepath.Join(dir, "windlass"), nil
-}
-
-// ensurePrograms builds the control plane's programs unless the cache has them.
-func ensurePrograms(ctx context.Context) (programs, error) {
+func newFinder(ctx context.Context) (*finder, error) {
 	cache, err := cacheDir()
 	if err != nil {
-		return programs{}, err
+		return nil, err
 	}
-	version := kubernetesVersion()
-	if !released.MatchString(version) {
-		return programs{}, fmt.Errorf("WINDLASS_KUBERNETES_VERSION=%s is not like %s", version, defaultKubernetes)
+	chosen := os.Getenv("WINDLASS_KUBERNETES_VERSION")
+	f := &finder{
+		cache: cache, index: os.Getenv("WINDLASS_ENVTEST_INDEX"), arch: runtime.GOARCH,
+		kubernetes: "v" + strings.TrimPrefix(cmp.Or(chosen, defaultKubernetes), "v"),
+		report:     reporter{out: os.Stderr, every: 20 * time.Second},
 	}
-	key := fmt.Sprintf("kubernetes-%s-etcd-%s-kwok-%s-%s", version, etcdVersion, kwokVersion, runtime.Version())
-	final := filepath.Join(cache, "control-plane", key)
-	built := programs{bin: filepath.Join(final, "bin"), stages: filepath.Join(final, "stages.yaml")}
-	return built, buildOnce(ctx, product{
-		dir:    final,
-		last:   built.stages,
-		what:   fmt.Sprintf("Kubernetes %s, etcd and kwok; this takes 5 to 15 minutes the first time", version),
-		report: "built",
-	}, func(ctx context.Context, work string) error { return buildAll(ctx, work, version) })
-}
-
-// product is a folder of programs in the cache.
-type product struct {
-	dir    string
-	last   string // a file in it that is there when the folder is whole
-	what   string // what is built, for people
-	report string // what to say afterwards, before how long it took
-}
-
-// buildOnce builds a product unless the cache has it. It is built beside its final place and renamed, so
-// that the cache never holds half a build; a lock makes a second caller wait for the first.
-func buildOnce(ctx context.Context, p product, build func(ctx context.Context, work string) error) error {
-	if exists(p.last) {
-		return nil
+	if !chosenVersion.MatchString(f.kubernetes) {
+		return nil, fmt.Errorf("%q is not a Kubernetes version; use one such as 1.36 or 1.36.3", chosen)
 	}
-	if err := os.MkdirAll(filepath.Dir(p.dir), 0o755); err != nil {
-		return err
+	assets := os.Getenv("KUBEBUILDER_ASSETS")
+	if assets == "" {
+		return f, nil
 	}
-	unlock, err := lock(ctx, p.dir+".lock")
+	if f.assets, err = filepath.Abs(assets); err != nil {
+		return nil, err
+	}
+	// The other programs must match this server's version.
+	out, err := output(exec.CommandContext(ctx, filepath.Join(f.assets, "kube-apiserver"), "--version"))
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("KUBEBUILDER_ASSETS must be a folder with kube-apiserver: %w", err)
 	}
-	defer unlock()
-	if exists(p.last) {
-		return nil
+	found := string(release.Find(out))
+	if found == "" || chosen != "" && !strings.HasPrefix(found+".", f.kubernetes+".") {
+		return nil, fmt.Errorf("KUBEBUILDER_ASSETS has %s, not %s; change or unset it", strings.TrimSpace(string(out)), f.kubernetes)
 	}
-	// The lock is held, so what is there was left by a build that was killed.
-	work := p.dir + ".building"
-	if err := os.RemoveAll(work); err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
-	fmt.Fprintf(os.Stderr, "fleet: building %s\n", p.what)
-	began := time.Now()
-	if err := build(ctx, work); err != nil {
-		return err
-	}
-	fmt.Fprintf(os.Stderr, "fleet: %s in %s\n", p.report, time.Since(began).Round(time.Second))
-	return os.Rename(work, p.dir)
+	f.kubernetes = found
+	return f, nil
 }
 
-// module is a Go module whose programs are built on their own, so that its requirements don't mix with
-// those of the others.
-type module struct {
-	name     string
-	packages []string
-	version  string
-	ldflags  string
-	staging  string // version of the modules that name requires at v0.0.0; empty when there are none
-}
-
-func modules(version string) []module {
-	rest := strings.TrimPrefix(version, "v1.") // minor.patch
-	minor, _, _ := strings.Cut(rest, ".")
-	// Without its version, a server calls itself v0.0.0-master.
-	const pkg = "k8s.io/component-base/version."
-	stamp := fmt.Sprintf("-s -w -X %sgitVersion=%s -X %sgitMajor=1 -X %sgitMinor=%s", pkg, version, pkg, pkg, minor)
-	return []module{
-		{name: "go.etcd.io/etcd/server/v3", packages: []string{""}, version: etcdVersion, ldflags: "-s -w"},
-		{
-			name:     "k8s.io/kubernetes",
-			packages: []string{"/cmd/kube-apiserver", "/cmd/kube-controller-manager", "/cmd/kube-scheduler", "/cmd/kubectl"},
-			version:  version, ldflags: stamp, staging: "v0." + rest,
-		},
-		{name: "sigs.k8s.io/kwok", packages: []string{"/cmd/kwok"}, version: kwokVersion, ldflags: "-s -w"},
+// find returns the path of a program.
+func (f *finder) find(ctx context.Context, name string) (string, error) {
+	version := f.kubernetes
+	if !release.MatchString(version) {
+		version += "." + cmp.Or(patches[version], "0")
 	}
-}
-
-func buildAll(ctx context.Context, work, version string) error {
-	bin := filepath.Join(work, "bin")
-	if err := os.MkdirAll(bin, 0o755); err != nil {
-		return err
+	recipe, err := recipeOf(name, version)
+	if err != nil {
+		return "", err
 	}
-	for i, module := range modules(version) {
-		dir := filepath.Join(work, fmt.Sprintf("module-%d", i))
-		if err := buildModule(ctx, dir, bin, module); err != nil {
-			return err
+	native := f.arch == runtime.GOARCH
+	// Helm is always our build, because it is copied into the image.
+	if path := filepath.Join(f.assets, name); native && f.assets != "" && name != "helm" && exists(path) {
+		return path, nil
+	}
+	built := filepath.Join(f.cache, "programs", strings.Join([]string{name, recipe.version, runtime.Version(), f.arch}, "-"))
+	if native && slices.Contains(inEnvtest, name) {
+		downloaded := filepath.Join(f.cache, "envtest", f.kubernetes)
+		// An earlier build means that the download has failed before. Don't wait for it on every call.
+		if !exists(built) {
+			f.download(ctx, downloaded)
 		}
-		if module.name == "sigs.k8s.io/kwok" {
-			if err := writeStages(ctx, dir, filepath.Join(work, "stages.yaml")); err != nil {
+		if path := filepath.Join(downloaded, name); exists(path) {
+			return path, nil
+		}
+	}
+	return filepath.Join(built, name), createOnce(ctx, built, func(work string) error {
+		var compiled packageCounter
+		return f.report.step("building "+name+" "+recipe.version, compiled.progress, func() error {
+			return recipe.build(ctx, filepath.Join(work, name), f.arch, &compiled)
+		})
+	})
+}
+
+// download has setup-envtest fetch and verify an archive. A failure is only reported, because a build follows.
+func (f *finder) download(ctx context.Context, dir string) {
+	if f.triedDownload || f.index == "off" {
+		return
+	}
+	f.triedDownload = true
+	err := createOnce(ctx, dir, func(work string) error {
+		program, err := exec.LookPath("setup-envtest")
+		if err != nil {
+			if program, err = f.find(ctx, "setup-envtest"); err != nil {
 				return err
 			}
 		}
-		if err := os.RemoveAll(dir); err != nil {
-			return err
-		}
+		waiting := func() string { return "waiting for setup-envtest" }
+		return f.report.step("downloading Kubernetes "+f.kubernetes, waiting, func() error {
+			return f.runEnvtest(ctx, program, work)
+		})
+	})
+	if err != nil {
+		fmt.Fprintf(f.report.out, "fleet: building the programs instead: %s\n", tail(err.Error(), 1))
 	}
-	// etcd's program builds under the name of its module's last folder.
-	return os.Rename(filepath.Join(bin, "server"), filepath.Join(bin, "etcd"))
 }
 
-// buildModule builds a module's programs into bin, in a new folder dir.
-func buildModule(ctx context.Context, dir, bin string, m module) error {
-	fmt.Fprintf(os.Stderr, "fleet: building %s %s\n", m.name, m.version)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+func (f *finder) runEnvtest(ctx context.Context, program, work string) error {
+	// After this time, a build would have been faster.
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	args := []string{"use", strings.TrimPrefix(f.kubernetes, "v"), "--print=path", "--use-env=false", "--bin-dir=" + work}
+	if f.index != "" {
+		args = append(args, "--index="+f.index)
+	}
+	out, err := output(exec.CommandContext(ctx, program, args...))
+	if err != nil {
 		return err
 	}
-	if err := getAndBuild(ctx, dir, bin, m); err != nil {
-		return fmt.Errorf("building %s %s: %w", m.name, m.version, err)
+	for _, name := range inEnvtest {
+		if err := os.Link(filepath.Join(strings.TrimSpace(string(out)), name), filepath.Join(work, name)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func getAndBuild(ctx context.Context, dir, bin string, m module) error {
-	if _, err := goCommand(ctx, dir, "mod", "init", "windlass.dev/build"); err != nil {
-		return err
+// folder returns a folder that has all these programs.
+func (f *finder) folder(ctx context.Context, names []string) (string, error) {
+	var paths []string
+	for _, name := range names {
+		path, err := f.find(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		paths = append(paths, path)
 	}
-	if m.staging != "" {
-		text, err := ownGoMod(ctx, dir, m)
+	return linkAll(ctx, f.cache, paths)
+}
+
+// stages returns the file with kwok's stages.
+func (f *finder) stages(ctx context.Context) (string, error) {
+	const file = "stages.yaml"
+	dir := filepath.Join(f.cache, "programs", "kwok-stages-"+kwokVersion)
+	return filepath.Join(dir, file), createOnce(ctx, dir, func(work string) error {
+		kwok, err := recipeOf("kwok", "")
 		if err != nil {
 			return err
 		}
-		edit := []string{"mod", "edit"}
-		for _, name := range unversioned(text) {
-			edit = append(edit, fmt.Sprintf("-replace=%s=%s@%s", name, name, m.staging))
-		}
-		if _, err := goCommand(ctx, dir, edit...); err != nil {
-			return err
-		}
-	}
-	get := []string{"get", "-tool"}
-	for _, pkg := range m.packages {
-		get = append(get, m.name+pkg+"@"+m.version)
-	}
-	if _, err := goCommand(ctx, dir, get...); err != nil {
-		return err
-	}
-	_, err := goCommand(ctx, dir, "build", "-o", bin+string(filepath.Separator), "-ldflags", m.ldflags, "tool")
-	return err
-}
-
-// ownGoMod reads the go.mod of the module itself.
-func ownGoMod(ctx context.Context, dir string, m module) ([]byte, error) {
-	out, err := goCommand(ctx, dir, "mod", "download", "-json", m.name+"@"+m.version)
-	if err != nil {
-		return nil, err
-	}
-	var download struct{ GoMod string }
-	if err := json.Unmarshal(out, &download); err != nil {
-		return nil, err
-	}
-	return os.ReadFile(download.GoMod)
-}
-
-var requiredAtZero = regexp.MustCompile(`(?m)^\s+(k8s\.io/[a-z0-9.-]+) v0\.0\.0(?:\s*//.*)?$`)
-
-// unversioned lists the modules that a go.mod requires at exactly v0.0.0: Kubernetes' staging modules,
-// which its own repository replaces by folders.
-func unversioned(goMod []byte) []string {
-	var names []string
-	for _, match := range requiredAtZero.FindAllSubmatch(goMod, -1) {
-		names = append(names, string(match[1]))
-	}
-	return names
-}
-
-// writeStages joins kwok's ready-made stages: pods run at once, nodes are ready and keep their lease.
-func writeStages(ctx context.Context, dir, target string) error {
-	out, err := goCommand(ctx, dir, "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/kwok")
-	if err != nil {
-		return err
-	}
-	base := filepath.Join(strings.TrimSpace(string(out)), "kustomize", "stage")
-	var all bytes.Buffer
-	for _, folder := range []string{"pod/fast", "node/fast", "node/heartbeat-with-lease"} {
-		files, err := filepath.Glob(filepath.Join(base, folder, "*.yaml"))
+		source, err := kwok.source(ctx, work)
 		if err != nil {
 			return err
 		}
-		for _, file := range files {
-			if strings.HasPrefix(filepath.Base(file), "kustomization") {
-				continue
-			}
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return err
-			}
-			all.WriteString("---\n")
-			all.Write(text)
-			all.WriteString("\n")
-		}
-	}
-	if all.Len() == 0 {
-		return fmt.Errorf("kwok %s has no stages", kwokVersion)
-	}
-	return os.WriteFile(target, all.Bytes(), 0o644)
+		return writeStages(source, filepath.Join(work, file))
+	})
 }
 
-func goCommand(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	command := exec.CommandContext(ctx, "go", args...)
-	command.Dir = dir
-	command.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod", "CGO_ENABLED=0")
-	var stdout, stderr bytes.Buffer
-	command.Stdout, command.Stderr = &stdout, &stderr
-	if err := command.Run(); err != nil {
-		// go mod download -json says on standard output what went wrong.
-		said := stderr.String()
-		if said == "" {
-			said = stdout.String()
-		}
-		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, tail(said, 20))
-	}
-	return stdout.Bytes(), nil
+// programs says where a fleet's programs and kwok's stages are.
+type programs struct {
+	bin        string
+	stages     string
+	kubernetes string
 }
 
-// lock waits for whoever else builds the same programs.
-func lock(ctx context.Context, path string) (func(), error) {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
+func (p programs) path(name string) string { return filepath.Join(p.bin, name) }
+
+// ensurePrograms gets only the programs that a fleet of this size runs.
+func ensurePrograms(ctx context.Context, members int) (programs, error) {
+	f, err := newFinder(ctx)
 	if err != nil {
-		return nil, err
+		return programs{}, err
 	}
-	for waiting := false; ; waiting = true {
-		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return func() { file.Close() }, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			file.Close()
-			return nil, fmt.Errorf("locking %s: %w", path, err)
-		}
-		if !waiting {
-			fmt.Fprintln(os.Stderr, "fleet: waiting for another build of the same programs")
-		}
-		select {
-		case <-ctx.Done():
-			file.Close()
-			return nil, ctx.Err()
-		case <-time.After(200 * time.Millisecond):
+	found, names := programs{kubernetes: f.kubernetes}, forHub
+	if members > 0 {
+		names = controlPlane
+		if found.stages, err = f.stages(ctx); err != nil {
+			return programs{}, err
 		}
 	}
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-func tail(text string, lines int) string {
-	all := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
+	found.bin, err = f.folder(ctx, names)
+	return found, err
 }

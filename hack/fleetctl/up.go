@@ -27,7 +27,7 @@ type fleet struct {
 // up starts a fleet. A directory that already runs the same fleet is left alone; a stale one is cleaned
 // up first; whatever a failing start made is removed again.
 func up(ctx context.Context, dir string, members int, controllers string) error {
-	programs, err := ensurePrograms(ctx)
+	programs, err := ensurePrograms(ctx, members)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func up(ctx context.Context, dir string, members int, controllers string) error 
 		return nil
 	}
 	began := time.Now()
-	wanted := state{Members: members, Kubernetes: kubernetesVersion()}
+	wanted := state{Members: members, Kubernetes: f.programs.kubernetes}
 	if err := wanted.claim(dir); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (f *fleet) alreadyUp(ctx context.Context) (bool, error) {
 		fmt.Printf("fleet: an earlier fleet is not whole: %s; starting afresh\n", why)
 		return false, removeFleet(f.dir)
 	}
-	if previous.Members != f.members || previous.Kubernetes != kubernetesVersion() {
+	if previous.Members != f.members || previous.Kubernetes != f.programs.kubernetes {
 		return false, fmt.Errorf("%s runs a fleet of %d members with Kubernetes %s; end it first: hack/fleet down %s",
 			f.dir, previous.Members, previous.Kubernetes, f.dir)
 	}
