@@ -95,6 +95,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
+                format: int64
+                type: integer
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
@@ -605,6 +609,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
+                format: int64
+                type: integer
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string

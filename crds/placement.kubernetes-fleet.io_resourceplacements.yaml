@@ -680,6 +680,8 @@ spec:
             - message: strategy cannot be removed once its type is External
               rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
           status:
+            default:
+              observedGeneration: -1
             description: Observed state. The selected resources and their state, overall and per cluster.
             properties:
               conditions:
@@ -729,6 +731,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
+                format: int64
+                type: integer
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
@@ -1828,6 +1834,8 @@ spec:
             - message: strategy cannot be removed once its type is External
               rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
           status:
+            default:
+              observedGeneration: -1
             description: Observed state. The selected resources and their state, overall and per cluster.
             properties:
               conditions:
@@ -1877,6 +1885,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
+                format: int64
+                type: integer
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string

@@ -4,7 +4,7 @@ metadata:
   name: web
 spec:
   resourceSelectors:
-    - {group: "", version: v1, kind: Namespace, name: web}
+    - {group: "", version: v1, kind: Namespace, name: web, selectionScope: NamespaceWithResources}
   policy:
     placementType: PickAll
   strategy:

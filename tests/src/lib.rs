@@ -15,6 +15,7 @@ mod kubectl;
 mod operator;
 pub mod pages;
 mod process;
+pub mod programs;
 mod reader;
 mod simulated;
 mod waiting;
@@ -118,13 +119,7 @@ impl Fleet {
             "fleet up: {}",
             String::from_utf8_lossy(&out.stderr)
         );
-        let bin = Command::new(&script)
-            .arg("bin")
-            .output()
-            .expect("hack/fleet runs")
-            .stdout;
-        let kubectl = PathBuf::from(String::from_utf8_lossy(&bin).trim()).join("kubectl");
-        Self::of(dir, None, kubectl)
+        Self::of(dir, None, programs::built("kubectl"))
     }
 
     fn of(dir: PathBuf, simulated: Option<Simulated>, kubectl: PathBuf) -> Self {
@@ -292,10 +287,7 @@ impl Fleet {
         flags: &[&str],
         variables: &[(&str, &str)],
     ) -> HubProcess {
-        let port = std::net::TcpListener::bind("127.0.0.1:0")
-            .and_then(|listener| listener.local_addr())
-            .expect("a free port")
-            .port();
+        let port = programs::free_port();
         let log = std::fs::OpenOptions::new()
             .create(true)
             .append(true)

@@ -29,16 +29,24 @@ pub fn commands(page: &str) -> Vec<String> {
 /// When it fails.
 #[must_use]
 pub fn run(fleet: &Fleet, command: &str) -> String {
-    let hub = fleet.kubeconfig("hub");
-    let out = Command::new("sh")
-        .args(["-c", command])
-        .current_dir(hub.parent().expect("it is in a folder"))
-        .env("PATH", fleet.path())
-        .env("KUBECONFIG", &hub)
-        .output()
-        .expect("there is a shell");
+    let out = shell(fleet, command).output().expect("there is a shell");
     let text = String::from_utf8_lossy(&out.stdout).into_owned();
     let trouble = String::from_utf8_lossy(&out.stderr);
     assert!(out.status.success(), "{command}: {text}{trouble}");
     text
+}
+
+/// The process for [`run`].
+#[must_use]
+pub fn shell(fleet: &Fleet, command: &str) -> Command {
+    let hub = fleet.kubeconfig("hub");
+    let mut shell = Command::new("bash");
+    shell
+        .args(["-c", command])
+        .current_dir(hub.with_file_name(""));
+    shell
+        .env("PATH", fleet.path())
+        .env("KUBECONFIG", &hub)
+        .env("REPO", root());
+    shell
 }

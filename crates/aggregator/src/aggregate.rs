@@ -73,9 +73,8 @@ pub fn aggregate(view: &AggregateView<'_>, now: Timestamp) -> Aggregate {
         Scheduling::Pending => {
             let kept = PlacementStatus {
                 observed_resource_index: latest_index(view).map(str::to_owned),
-                placement_statuses: None,
                 conditions: view.previous.and_then(|old| old.conditions.clone()),
-                selected_resources: None,
+                ..PlacementStatus::default()
             };
             let message = format!(
                 "Scheduling has not finished for generation {} yet",
@@ -266,7 +265,7 @@ fn stamp(
 }
 
 /// Position of the roll-up's own condition types; none for other types.
-fn position(scope: Scope, type_: &str) -> Option<usize> {
+pub(crate) fn position(scope: Scope, type_: &str) -> Option<usize> {
     if type_ == placement_scheduled(scope) {
         return Some(0);
     }

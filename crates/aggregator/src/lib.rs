@@ -20,6 +20,7 @@
 mod aggregate;
 mod budget;
 mod cluster;
+pub mod readiness;
 mod rollup;
 mod view;
 mod words;

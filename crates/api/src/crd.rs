@@ -205,6 +205,10 @@ fn finished(crd: CustomResourceDefinition) -> Result<Value, serde_json::Error> {
 }
 
 fn finished_in(crd: Value, served: &[&str]) -> Result<Value, serde_json::Error> {
+    let crd = match crd["spec"]["names"]["kind"].as_str() {
+        Some("ClusterResourcePlacement" | "ResourcePlacement") => unobserved(crd),
+        _ => crd,
+    };
     finished_as(crd, served, STORAGE_VERSION)
 }
 

@@ -3,7 +3,7 @@
 use std::borrow::Borrow;
 use std::time::Duration;
 
-use http::{HeaderValue, Request, Response};
+use http::{HeaderValue, Request, Response, StatusCode};
 use kube::Client;
 use kube::client::{AuthError, Body, ClientBuilder, DynBody};
 use kube::config::Kubeconfig;
@@ -16,7 +16,7 @@ use crate::proxy::Proxies;
 use crate::rate::{Rate, RateLayer};
 use crate::requests::RequestCounter;
 pub use crate::target::ConnectError;
-use crate::{simulated, target};
+use crate::{clock, simulated, target};
 
 /// A server, whatever the connection to it.
 type GenericService = BoxService<Request<Body>, Response<Box<DynBody>>, BoxError>;
@@ -110,6 +110,29 @@ pub async fn connect(
         .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
         .with_layer(&RateLayer(options.rate))
         .build())
+}
+
+/// For commands, which have no queue: repeats a request for a few seconds while the server answers 429. An API server
+/// does that when it is overloaded, and for the first list of a kind after its start.
+#[must_use]
+pub fn retrying(client: Client) -> Client {
+    let namespace = client.default_namespace().to_owned();
+    let service = tower::service_fn(move |request: Request<Body>| {
+        let client = client.clone();
+        async move {
+            let (head, body) = request.into_parts();
+            for delay in [100, 400, 1000, 2000, 4000] {
+                let Some(copy) = body.try_clone() else { break };
+                let response = client.send(Request::from_parts(head.clone(), copy)).await?;
+                if response.status() != StatusCode::TOO_MANY_REQUESTS {
+                    return Ok(response);
+                }
+                clock::sleep(Duration::from_millis(delay)).await;
+            }
+            client.send(Request::from_parts(head, body)).await
+        }
+    });
+    Client::new(service, namespace)
 }
 
 /// What a user can do about a kubeconfig. `plugin` is its credential plugin.

@@ -26,17 +26,27 @@ pub fn in_cluster() -> Option<Kubeconfig> {
 
 /// The files of a kubeconfig, which are merged as by kubectl. None means the Pod's ServiceAccount.
 #[derive(Clone, Debug)]
-pub struct Files(Vec<PathBuf>);
+pub struct Files {
+    paths: Vec<PathBuf>,
+    /// Replaces the current context.
+    context: Option<String>,
+}
 
 impl<P: AsRef<Path>> From<P> for Files {
     fn from(path: P) -> Self {
-        Self(vec![path.as_ref().to_owned()])
+        Self {
+            paths: vec![path.as_ref().to_owned()],
+            context: None,
+        }
     }
 }
 
 impl fmt::Display for Files {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.as_slice() {
+        if let Some(context) = &self.context {
+            write!(f, "context {context} of ")?;
+        }
+        match self.paths.as_slice() {
             [] => f.write_str("the Pod's ServiceAccount"),
             files => {
                 let files = files.iter().map(|file| file.display().to_string());
@@ -62,20 +72,57 @@ impl Files {
         if !files.iter().any(|file| file.exists()) && in_cluster().is_some() {
             files.clear();
         }
-        Self(files)
+        Self {
+            paths: files,
+            context: None,
+        }
+    }
+
+    /// The kubeconfig of a hub or operator. Without flags, a Pod's ServiceAccount comes before kubectl's files.
+    #[must_use]
+    pub fn of_process(path: Option<&Path>, context: Option<&str>) -> Self {
+        let mut files = path.map_or_else(Self::kubectls, Self::from);
+        if path.is_none() && context.is_none() && in_cluster().is_some() {
+            files.paths.clear();
+        }
+        files.with_context(context)
+    }
+
+    /// Uses this context instead of the current one. An empty name means the current one, as in kubectl.
+    #[must_use]
+    pub fn with_context(mut self, context: Option<&str>) -> Self {
+        self.context = context.filter(|name| !name.is_empty()).map(str::to_owned);
+        self
     }
 
     /// Reads the files. If there are several, missing ones are skipped, and the first one that sets a value takes
     /// precedence.
     ///
     /// # Errors
-    /// A file can't be read, or none exists.
+    /// A file can't be read, or none exists, or none has the chosen context.
     pub fn read(&self) -> Result<Kubeconfig, String> {
-        if self.0.is_empty() {
+        let mut config = self.merged()?;
+        if let Some(chosen) = &self.context {
+            if !config
+                .contexts
+                .iter()
+                .any(|context| context.name == *chosen)
+            {
+                return Err(format!(
+                    "{self} does not exist; to list contexts, run kubectl config get-contexts"
+                ));
+            }
+            config.current_context = Some(chosen.clone());
+        }
+        Ok(config)
+    }
+
+    fn merged(&self) -> Result<Kubeconfig, String> {
+        if self.paths.is_empty() {
             return in_cluster().ok_or_else(|| "not running in a Pod".to_owned());
         }
         let mut merged: Option<Kubeconfig> = None;
-        for file in self.0.iter().filter(|file| file.exists()) {
+        for file in self.paths.iter().filter(|file| file.exists()) {
             let wrong = |error: KubeconfigError| match error.to_string() {
                 text if text.contains(&*file.to_string_lossy()) => text,
                 text => format!("{}: {text}", file.display()),
@@ -88,7 +135,12 @@ impl Files {
                 None => next,
             });
         }
-        merged.ok_or_else(|| format!("the kubeconfig {self} does not exist"))
+        merged.ok_or_else(|| {
+            format!(
+                "the kubeconfig {} does not exist",
+                self.clone().with_context(None)
+            )
+        })
     }
 }
 
@@ -97,13 +149,7 @@ impl Files {
 /// # Errors
 /// Why it can't be read.
 pub fn find(path: Option<&Path>) -> Result<Kubeconfig, String> {
-    if let Some(path) = path {
-        return Files::from(path).read();
-    }
-    match in_cluster() {
-        Some(kubeconfig) => Ok(kubeconfig),
-        None => Files::kubectls().read(),
-    }
+    Files::of_process(path, None).read()
 }
 
 /// This contains paths, not contents, because the kubelet replaces the token, and the client then reads it again.
@@ -266,6 +312,13 @@ mod tests {
         )
     }
 
+    fn files_at(paths: Vec<PathBuf>) -> Files {
+        Files {
+            paths,
+            context: None,
+        }
+    }
+
     #[test]
     fn in_a_pod_the_token_stays_a_file() {
         for (host, server) in [
@@ -302,13 +355,13 @@ mod tests {
             &config("token: abc", "").replace("current-context: c", "current-context: d"),
         );
         let missing = folder.join("missing");
-        let merged = Files(vec![first, missing.clone(), second, third])
+        let merged = files_at(vec![first, missing.clone(), second, third])
             .read()
             .unwrap();
         let server = current_cluster(&merged).and_then(|cluster| cluster.server.clone());
         assert_eq!(server.as_deref(), Some("https://127.0.0.1:1"));
 
-        let none = Files(vec![missing.clone(), missing]);
+        let none = files_at(vec![missing.clone(), missing]);
         assert!(none.read().unwrap_err().ends_with("does not exist"));
         std::fs::remove_dir_all(folder).unwrap();
     }

@@ -114,9 +114,26 @@ impl Setup {
         path: Option<&Path>,
         connection: ConnectOptions,
     ) -> Result<Self, ProcessError> {
+        Self::connect_to(
+            identity,
+            &kubeconfig::Files::of_process(path, None),
+            connection,
+        )
+        .await
+    }
+
+    /// As [`Self::connect`], with a choice of context.
+    ///
+    /// # Errors
+    /// As [`Self::connect`].
+    pub async fn connect_to(
+        identity: Identity,
+        files: &kubeconfig::Files,
+        connection: ConnectOptions,
+    ) -> Result<Self, ProcessError> {
         let registry = Registry::new();
         let requests = RequestCounter::new(&registry)?;
-        let kubeconfig = kubeconfig::find(path).map_err(ProcessError::Kubeconfig)?;
+        let kubeconfig = files.read().map_err(ProcessError::Kubeconfig)?;
         let client = connect(&kubeconfig, &connection, &requests).await?;
         let writer = Writer::new(client.clone(), identity.field_manager);
         let instance = instance(identity.field_manager);

@@ -21,6 +21,7 @@ use kube::ResourceExt;
 use windlass_api::placement::ReportBackStrategy;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels, names};
+use windlass_cluster::clock::precise_now;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::{Desired, Outcome};
 use windlass_plan::binding_status::clock::About;
@@ -110,6 +111,13 @@ impl Delivery {
         let Some(_place) = self.lanes.enter(&binding.spec.target_cluster, key) else {
             return Ok(Next::Event);
         };
+        let traces = &self.world.observer.traces;
+        let step = traces.step(&parent(&binding), "deliver", precise_now());
+        let step = step.on(&binding.spec.target_cluster);
+        step.finish(self.reconcile(key, binding).await)
+    }
+
+    async fn reconcile(&self, key: &ObjectKey, binding: Arc<Binding>) -> Result<Next, ApiError> {
         if binding.metadata.deletion_timestamp.is_some() {
             return self.remove(&binding).await;
         }

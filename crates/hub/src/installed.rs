@@ -3,7 +3,7 @@
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::core::{ApiResource, GroupVersionKind};
-use kube::{Api, Resource};
+use kube::{Api, Client, Resource};
 use serde_json::Value;
 use windlass_api::crd;
 use windlass_cluster::{ApiError, Writer};
@@ -87,6 +87,41 @@ pub async fn check(hub: &Writer) -> Result<(), InstalledError> {
         }
     }
     Ok(())
+}
+
+/// Logs the features that this API server is too old for. It logs nothing if the server doesn't answer.
+pub(crate) async fn report_missing_apis(hub: &Client) {
+    let mut kinds = Vec::new();
+    for version in ["v1", "v1beta1"] {
+        let group = format!("admissionregistration.k8s.io/{version}");
+        match hub
+            .list_api_group_resources(&group)
+            .await
+            .map_err(ApiError::from_kube)
+        {
+            Ok(list) => kinds.extend(list.resources.into_iter().map(|resource| resource.kind)),
+            Err(ApiError::NotFound(_)) => {}
+            Err(_) => return,
+        }
+    }
+    for (kind, since, effect) in [
+        (
+            "ValidatingAdmissionPolicy",
+            "1.30",
+            "there are no guard rails",
+        ),
+        (
+            "MutatingAdmissionPolicy",
+            "1.36",
+            "approvers of update runs are not recorded",
+        ),
+    ] {
+        if !kinds.iter().any(|served| served == kind) {
+            tracing::info!(
+                "{effect}, because the API server has no {kind} (Kubernetes {since} or later)"
+            );
+        }
+    }
 }
 
 /// The first of the hub's fields that an installed CRD lacks in a version. For the format of the fields, see

@@ -35,7 +35,7 @@ pub use caches::{evictions, overrides, runs as update_runs, scoped};
 pub use windlass_plan::works::names as works;
 pub use windlass_plan::{cluster_change as matters, removal, render, report_back};
 
-pub use run::{FIELD_MANAGER, HubError, HubOptions, run};
+pub use run::{FIELD_MANAGER, HubError, HubOptions, run, run_in_context};
 pub use windlass_aggregator::{ExternalUnset, StatusForm};
 pub use windlass_cluster::lease::step::Timing;
 pub use windlass_plan::selection::rules::ApiFilter;

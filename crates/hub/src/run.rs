@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
+use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
@@ -122,7 +123,20 @@ pub async fn run(
     options: HubOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), HubError> {
-    run_until(options, Box::pin(shutdown)).await
+    run_in_context(options, None, shutdown).await
+}
+
+/// As [`run`], with a context of the kubeconfig other than the current one.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_in_context(
+    options: HubOptions,
+    context: Option<&str>,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), HubError> {
+    let files = Files::of_process(options.kubeconfig.as_deref(), context);
+    run_until(options, files, Box::pin(shutdown)).await
 }
 
 /// This function has no type parameters and is not inlined, so that a crate that starts a hub does not compile the
@@ -130,12 +144,17 @@ pub async fn run(
 #[inline(never)]
 fn run_until(
     options: HubOptions,
+    files: Files,
     shutdown: BoxFuture<'_, ()>,
 ) -> BoxFuture<'_, Result<(), HubError>> {
-    Box::pin(work_until(options, shutdown))
+    Box::pin(work_until(options, files, shutdown))
 }
 
-async fn work_until(options: HubOptions, shutdown: BoxFuture<'_, ()>) -> Result<(), HubError> {
+async fn work_until(
+    options: HubOptions,
+    files: Files,
+    shutdown: BoxFuture<'_, ()>,
+) -> Result<(), HubError> {
     let identity = Identity {
         field_manager: FIELD_MANAGER,
         reporter: REPORTER,
@@ -144,7 +163,7 @@ async fn work_until(options: HubOptions, shutdown: BoxFuture<'_, ()>) -> Result<
         rate: options.hub_rate,
         ..ConnectOptions::new("hub")
     };
-    let setup = Setup::connect(identity, options.kubeconfig.as_deref(), connection).await?;
+    let setup = Setup::connect_to(identity, &files, connection).await?;
     let queues = Queues::default();
     let observer = Observer::new(&setup.registry, &queues, setup.events.clone())?;
     let world = World::start(&setup.client, &setup.caches, queues, observer);
@@ -250,6 +269,7 @@ impl Controllers for Hub {
     async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), HubError> {
         let (lead, client) = (&process.lead, process.setup.client.clone());
         installed::check(&Writer::new(client, FIELD_MANAGER)).await?;
+        installed::report_missing_apis(&process.setup.client).await;
         self.members.identify(lead.seat()).await;
         process.setup.caches.wait_synced().await;
         tracing::info!("the hub is in sync");

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::{ConnectError, ConnectOptions, testing};
@@ -75,8 +76,21 @@ pub async fn run(
     options: OperatorOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), OperatorError> {
+    run_in_context(options, None, shutdown).await
+}
+
+/// As [`run`], with a context of the kubeconfig other than the current one.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_in_context(
+    options: OperatorOptions,
+    context: Option<&str>,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), OperatorError> {
+    let files = Files::of_process(options.kubeconfig.as_deref(), context);
     let connection = ConnectOptions::new("cluster");
-    let setup = Setup::connect(IDENTITY, options.kubeconfig.as_deref(), connection).await?;
+    let setup = Setup::connect_to(IDENTITY, &files, connection).await?;
     let metrics = Metrics::new(&setup.registry)?;
     let namespace = options.namespace.as_deref();
     let world = World::start(&setup.client, &setup.caches, namespace, &metrics);

@@ -1,8 +1,7 @@
 //! What the commands share: a client for a person's kubeconfig, words for failures, output.
 
-use std::io::{ErrorKind, Write};
+use std::io::{ErrorKind, IsTerminal, Write};
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use jiff::SignedDuration;
@@ -12,6 +11,7 @@ use kube::{Client, Resource, ResourceExt};
 use prometheus::Registry;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::{Files, server};
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer, clock, connect};
 use windlass_status::duration;
@@ -25,6 +25,16 @@ pub struct Exit {
     pub code: u8,
     /// The error to print, if there is one.
     pub cause: Option<Failure>,
+}
+
+impl Exit {
+    /// A mistake in the command line that the parser can't detect. It has the same code as those that it can.
+    pub fn usage(message: &str) -> Self {
+        Self {
+            code: 2,
+            cause: Some(message.into()),
+        }
+    }
 }
 
 impl std::fmt::Display for Exit {
@@ -44,12 +54,9 @@ const TRIES: usize = 5;
 /// A client for a person's kubeconfig.
 pub async fn client(kubeconfig: Kubeconfig) -> Result<Client, Failure> {
     let requests = RequestCounter::new(&Registry::new())?;
-    Ok(connect(kubeconfig, &ConnectOptions::new("cli"), &requests).await?)
-}
-
-/// The kubeconfig of a flag, or the one that kubectl uses.
-pub fn kubeconfig(flag: Option<&PathBuf>) -> Files {
-    flag.map_or_else(Files::kubectls, Files::from)
+    Ok(retrying(
+        connect(kubeconfig, &ConnectOptions::new("cli"), &requests).await?,
+    ))
 }
 
 /// A writer on the hub, once that is known to be one.
@@ -158,6 +165,31 @@ pub fn annotate<K: ResourceExt>(object: &mut K, key: &str, value: &str) -> bool 
         .insert(key.to_owned(), value.to_owned())
         .as_deref()
         != Some(value)
+}
+
+/// Flags that delete or force something have no variable, because an exported one would affect later commands.
+/// Warns if the user seems to rely on one.
+pub fn warn_if_set(flag: &str, is_given: bool) {
+    let variable = format!("WINDLASS_{}", flag.to_uppercase().replace('-', "_"));
+    if !is_given && std::env::var(&variable).is_ok_and(|value| yes(&value) == Ok(true)) {
+        eprintln!("windlass: {variable} is ignored; use --{flag}");
+    }
+}
+
+/// The name under which the program was started.
+pub fn program() -> String {
+    let path = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
+}
+
+/// Whether to use colour on a stream (<https://no-color.org>).
+pub fn has_colour(stream: &impl IsTerminal) -> bool {
+    stream.is_terminal()
+        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
 }
 
 /// Prints a progress line. A closed output does not stop the command.

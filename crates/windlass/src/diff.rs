@@ -8,13 +8,13 @@ use futures::StreamExt;
 use prometheus::Registry;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
-use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ConnectOptions, RequestCounter, connect};
 use windlass_hub::preview::{self, HubState, Proposal};
 use windlass_member::preview::Question;
 
 use crate::cli::{self, Exit, Failure, api_failure};
 use crate::comparison::Comparison;
+use crate::connection::{self, Connection};
 use crate::members::Members;
 use crate::placeable::Placeable;
 use crate::plan::{existing, reader};
@@ -40,9 +40,11 @@ pub struct Args {
     /// Kubeconfig of that cluster. Default: the credentials that the hub has for it.
     #[arg(long, requires = "cluster")]
     member_kubeconfig: Option<PathBuf>,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    /// Context of that cluster.
+    #[arg(long, requires = "cluster")]
+    member_context: Option<String>,
+    #[command(flatten)]
+    connection: Connection,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     placeable: Placeable,
@@ -66,7 +68,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 
 /// Returns whether anything differs.
 async fn print_differences(args: &Args) -> Result<bool, Failure> {
-    let hub = reader(&cli::kubeconfig(args.kubeconfig.as_ref()), &Registry::new()).await?;
+    let hub = reader(&args.connection.files(), &Registry::new()).await?;
     let state = read(&hub, args).await?;
     let mut targets = preview::targets(&state).map_err(ToString::to_string)?;
     let key = state.picture.key();
@@ -81,11 +83,15 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     } else if targets.is_empty() {
         eprintln!("windlass: placement {key} selects no cluster");
     }
-    let member = match &args.member_kubeconfig {
-        Some(file) => {
+    let (file, context) = (
+        args.member_kubeconfig.as_deref(),
+        args.member_context.as_deref(),
+    );
+    let member = match connection::member(&args.connection.files(), file, context) {
+        Some(files) => {
             let options = ConnectOptions::new("member").reading();
             let requests = RequestCounter::new(&Registry::new())?;
-            Some(connect(Files::from(file).read()?, &options, &requests).await?)
+            Some(connect(files.read()?, &options, &requests).await?)
         }
         None => None,
     };
@@ -100,7 +106,11 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     while let Some(compared) = results.next().await {
         let text = text::of(&compared);
         differs |= !text.is_empty();
-        cli::print(&text)?;
+        cli::print(&if cli::has_colour(&std::io::stdout()) {
+            text::coloured(&text)
+        } else {
+            text
+        })?;
         let objects = compared.objects.iter();
         let errors = objects.filter_map(|of| Some(format!("{}: {}", of.id, of.problem.as_ref()?)));
         let errors: Vec<String> = errors.chain(compared.error).collect();

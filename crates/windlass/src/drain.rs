@@ -5,7 +5,6 @@ mod rights;
 mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::runtime::watcher;
@@ -26,6 +25,7 @@ use windlass_status::digest::Digest;
 
 use self::survey::{Item, Stays, Survey};
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::connection::HubConnection;
 use crate::follow;
 use crate::table::line;
 
@@ -42,9 +42,8 @@ const TRIES: u32 = 20;
 pub struct Args {
     /// Name of the cluster.
     name: String,
-    /// Kubeconfig of the hub.
-    #[arg(long, alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
-    hub_kubeconfig: PathBuf,
+    #[command(flatten)]
+    hub: HubConnection,
     /// Succeed even if placements that name their clusters (PickFixed) stay.
     #[arg(long)]
     ignore_fixed: bool,
@@ -58,7 +57,7 @@ pub struct Args {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    let hub = cli::hub(&args.hub_kubeconfig, FIELD_MANAGER).await?;
+    let hub = cli::hub(args.hub.files(), FIELD_MANAGER).await?;
     let until = clock::monotonic() + args.timeout;
     let missing = rights::missing(&hub).await;
     if !missing.is_empty() {

@@ -12,6 +12,7 @@ use crate::cli::{self, Failure};
 use crate::election;
 use crate::listen::{self, Listen};
 use crate::log::{self, LogFormat};
+use crate::otlp;
 use crate::peer_flags::WithoutEffect;
 use crate::placeable::Placeable;
 
@@ -21,6 +22,9 @@ pub struct Args {
     /// ~/.kube/config.
     #[arg(long, env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
+    /// Context of the kubeconfig. Default: its current context.
+    #[arg(long)]
+    context: Option<String>,
     /// Address of /metrics, /healthz and /readyz, such as 127.0.0.1:8080 or :8080; 0 turns it off. Default: :8080 in
     /// a Pod, 127.0.0.1:8080 outside of one.
     #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = Listen::of)]
@@ -31,7 +35,7 @@ pub struct Args {
     health_probe_bind_address: Option<Listen>,
     /// What a placement's status shows for a cluster that waits for its turn in a rolling update. observed: the
     /// cluster's current version. kubefleet: the latest version, with RolloutStarted False, as in KubeFleet; this
-    /// implies --external-unset-conditions=omit.
+    /// implies --external-unset-conditions=omit, and omits the conditions Ready, Reconciling and Stalled.
     #[arg(long, env = "WINDLASS_STATUS_FORM", default_value = "observed")]
     status_form: Form,
     /// With strategy External, while clusters have different versions: show the later conditions as Unknown, or omit
@@ -83,6 +87,9 @@ pub struct Args {
     /// What to log: error, warn, info, debug, trace, or directives.
     #[arg(long, env = "WINDLASS_LOG_LEVEL", default_value = "info")]
     log_level: String,
+    /// Send traces of rollouts to this OTLP/HTTP receiver, such as http://collector:4318. Default: no traces.
+    #[arg(long, env = "WINDLASS_OTLP_ENDPOINT", value_name = "URL", value_parser = otlp::endpoint)]
+    otlp_endpoint: Option<url::Url>,
     #[command(flatten)]
     pub without_effect: WithoutEffect,
 }
@@ -104,7 +111,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }
-    Ok(windlass_hub::run(options(args)?, shutdown_signal()?).await?)
+    let _exporter = args
+        .otlp_endpoint
+        .as_ref()
+        .map(otlp::Exporter::start)
+        .transpose()?;
+    let context = args.context.clone();
+    Ok(
+        windlass_hub::run_in_context(options(args)?, context.as_deref(), shutdown_signal()?)
+            .await?,
+    )
 }
 
 /// How a hub with such flags runs.

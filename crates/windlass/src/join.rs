@@ -2,7 +2,7 @@
 
 pub mod claim;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Namespace, Secret, ServiceAccount};
@@ -20,6 +20,7 @@ use windlass_member::{credentials, install};
 
 use self::claim::{Joining, Verbosity};
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::connection::{HubConnection, MemberConnection};
 use crate::endpoint;
 use crate::follow;
 
@@ -35,19 +36,17 @@ pub struct Args {
     /// Name of the cluster in the fleet.
     #[arg(value_parser = cluster_name)]
     name: String,
-    /// Kubeconfig of the hub.
-    #[arg(long, env = "WINDLASS_HUB_KUBECONFIG")]
-    hub_kubeconfig: PathBuf,
-    /// Kubeconfig of the member, with administrator rights. Its credentials are not stored.
-    #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG")]
-    member_kubeconfig: PathBuf,
+    #[command(flatten)]
+    hub: HubConnection,
+    #[command(flatten)]
+    member: MemberConnection,
     /// Rights of the hub on the member: all, or a YAML file with a list of RBAC rules or a ClusterRole. The minimum
     /// rights the hub needs are added to those in the file.
     #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
     rights: String,
     /// Take over a cluster that another hub manages. The other hub stops writing there. What runs there stays; this
     /// hub takes over only what it places itself.
-    #[arg(long, env = "WINDLASS_TAKE_OVER")]
+    #[arg(long)]
     take_over: bool,
     /// How often the cluster's status is refreshed, in seconds.
     #[arg(long, env = "WINDLASS_HEARTBEAT_PERIOD_SECONDS", value_parser = clap::value_parser!(i32).range(1..=600))]
@@ -73,16 +72,18 @@ fn cluster_name(text: &str) -> Result<String, String> {
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     let name = &args.name;
-    let hub = cli::hub(&args.hub_kubeconfig, FIELD_MANAGER).await?;
+    cli::warn_if_set("take-over", args.take_over);
+    let member = args.member.files(&args.hub.files())?;
+    let hub = cli::hub(args.hub.files(), FIELD_MANAGER).await?;
     wait_until_left(&hub, name, args.timeout).await?;
     refuse_pull(&hub, name).await?;
-    let mut joining = Joining::of(&hub, &args.hub_kubeconfig, name, args.take_over).await?;
+    let mut joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
     joining.verbosity = match (args.quiet, args.verbose) {
         (true, _) => Verbosity::Quiet,
         (false, false) => Verbosity::Steps,
         (false, true) => Verbosity::Rights,
     };
-    let uid = give_credentials(&hub, name, &args.member_kubeconfig, &args.rights, joining).await?;
+    let uid = give_credentials(&hub, name, &member, &args.rights, joining).await?;
     create_cluster(&hub, &args, &uid).await?;
     if !args.quiet {
         print_line(&format!(
@@ -119,12 +120,12 @@ async fn refuse_pull(hub: &Writer, name: &str) -> Result<(), Failure> {
 pub async fn give_credentials(
     hub: &Writer,
     name: &str,
-    member_kubeconfig: &Path,
+    member_kubeconfig: &Files,
     choice: &str,
     mut joining: Joining,
 ) -> Result<String, Failure> {
     let rules = rights(choice)?;
-    let member_kubeconfig = Files::from(member_kubeconfig).read()?;
+    let member_kubeconfig = member_kubeconfig.read()?;
     let endpoint = endpoint::of(&member_kubeconfig)?;
     let member = Writer::new(cli::client(member_kubeconfig).await?, FIELD_MANAGER);
     let uid = identity(&member).await?;

@@ -1,6 +1,5 @@
 //! `windlass leave`: the hub does the work; this command asks for it and reports the progress.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::{CLAIMED, RELEASED};
 
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::connection::HubConnection;
 use crate::follow;
 
 /// How often to check for new messages from the hub.
@@ -24,15 +24,14 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Args {
     /// Name of the cluster.
     name: String,
-    /// Kubeconfig of the hub.
-    #[arg(long, env = "WINDLASS_HUB_KUBECONFIG")]
-    hub_kubeconfig: PathBuf,
+    #[command(flatten)]
+    hub: HubConnection,
     /// Also delete what the hub created on the cluster. What was there before stays.
-    #[arg(long, env = "WINDLASS_PURGE")]
+    #[arg(long)]
     purge: bool,
     /// Don't wait for a cluster that can't be reached: what runs there is left behind and listed. Without this flag,
     /// the hub waits for its --force-delete-wait-time.
-    #[arg(long, env = "WINDLASS_FORCE")]
+    #[arg(long)]
     force: bool,
     /// How long to wait: 120, 120s or 2m.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = cli::seconds)]
@@ -40,7 +39,9 @@ pub struct Args {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    let hub = cli::hub(&args.hub_kubeconfig, "windlass-leave").await?;
+    cli::warn_if_set("purge", args.purge);
+    cli::warn_if_set("force", args.force);
+    let hub = cli::hub(args.hub.files(), "windlass-leave").await?;
     let marks = |cluster: &mut MemberCluster| {
         let purge = args.purge && cli::annotate(cluster, labels::PURGE, "true");
         let force = args.force && cli::annotate(cluster, labels::FORCE_LEAVE, "true");

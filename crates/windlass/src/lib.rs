@@ -3,6 +3,8 @@
 mod bring_back;
 mod cli;
 mod comparison;
+mod completion;
+mod connection;
 mod convert;
 mod crds;
 mod demo;
@@ -11,15 +13,19 @@ mod drain;
 mod election;
 mod endpoint;
 mod follow;
+mod hook;
 mod hub;
 mod join;
 mod leave;
 mod listen;
+mod listing;
 mod log;
 mod members;
 mod migrate;
 mod operator;
 mod orphans;
+mod otlp;
+mod output;
 mod peer_flags;
 mod placeable;
 mod plan;
@@ -30,11 +36,13 @@ mod screen;
 mod status;
 mod table;
 mod uncordon;
+mod wait;
 
+use std::ffi::OsString;
 use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use windlass_cluster::clock;
 
 /// Places Kubernetes resources on a fleet of clusters, and reports what really runs where.
@@ -47,6 +55,8 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Print a script that completes commands, flags and names in your shell.
+    Completion(completion::Args),
     /// Convert HelmClusterAddonRepository and TrussiumRuntime manifests to AddonRepositories and Runtimes.
     Convert(convert::Args),
     /// Print the CustomResourceDefinitions as YAML.
@@ -57,6 +67,8 @@ enum Command {
     Diff(diff::Args),
     /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it.
     Drain(drain::Args),
+    /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
+    Hook(hook::Args),
     /// Run the hub.
     Hub(Box<hub::Args>),
     /// Add a cluster to the fleet, so that the hub delivers to it.
@@ -81,16 +93,20 @@ enum Command {
     Status(status::Args),
     /// Allow placements on a cluster again, after a drain.
     Uncordon(uncordon::Args),
+    /// Wait until the version that you just applied is available on every selected cluster.
+    Wait(wait::Args),
 }
 
 impl Command {
     async fn run(self) -> Result<(), cli::Failure> {
         match self {
+            Self::Completion(args) => completion::run(&args),
             Self::Convert(args) => convert::run(&args),
             Self::Crds(args) => crds::run(&args),
             Self::Demo(args) => demo::run(args).await,
             Self::Diff(args) => diff::run(args).await,
             Self::Drain(args) => drain::run(args).await,
+            Self::Hook(args) => hook::run(args).await,
             Self::Hub(args) => hub::run(*args).await,
             Self::Join(args) => join::run(args).await,
             Self::Leave(args) => leave::run(args).await,
@@ -103,6 +119,7 @@ impl Command {
             Self::Run(args) => run::run(args).await,
             Self::Status(args) => status::run(args).await,
             Self::Uncordon(args) => uncordon::run(args).await,
+            Self::Wait(args) => wait::run(args).await,
         }
     }
 }
@@ -115,11 +132,42 @@ pub async fn execute(args: &[&str]) -> Result<(), cli::Failure> {
     Cli::try_parse_from(args)?.command.run().await
 }
 
+/// Moves kubectl's global flags from before the command to after it: `windlass --context hub status`.
+fn command_first(mut args: Vec<OsString>) -> Vec<OsString> {
+    let mut command = 1;
+    while let Some(word) = args.get(command).and_then(|word| word.to_str()) {
+        let (flag, length) = word
+            .split_once('=')
+            .map_or((word, 2), |(flag, _)| (flag, 1));
+        if ["--kubeconfig", "--context", "--namespace", "-n"].contains(&flag) {
+            command += length;
+            continue;
+        }
+        // Without a command, these are flags of KubeFleet's hub.
+        if !flag.starts_with('-') {
+            let end = args
+                .iter()
+                .skip(command)
+                .take_while(|word| *word != "--")
+                .count()
+                + command;
+            args[1..end].rotate_left(command - 1);
+        }
+        break;
+    }
+    args
+}
+
 /// The program.
 #[must_use]
 pub fn main() -> ExitCode {
-    let cli = Cli::parse_from(peer_flags::as_ours(std::env::args_os()));
     clock::install_crypto();
+    completion::answer(Cli::command);
+    let mut args = command_first(std::env::args_os().collect());
+    if cli::program() == "kubectl-windlass" {
+        args[0] = "kubectl windlass".into();
+    }
+    let cli = Cli::parse_from(peer_flags::as_ours(args.into_iter()));
     clock::end_on_panic();
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -157,5 +205,18 @@ mod tests {
     #[test]
     fn the_flags_of_every_command_go_together() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn global_flags_can_come_first() {
+        let words = |line: &str| line.split(' ').map(Into::into).collect::<Vec<_>>();
+        for (given, expected) in [
+            ("w --context=a -n b run list", "w run list --context=a -n b"),
+            ("w -n b status -- web", "w status -n b -- web"),
+            ("w --kubeconfig a --v 5", "w --kubeconfig a --v 5"),
+            ("w --context", "w --context"),
+        ] {
+            assert_eq!(super::command_first(words(given)), words(expected));
+        }
     }
 }

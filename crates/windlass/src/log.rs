@@ -2,7 +2,6 @@
 //! that a line is about stand beside its message.
 
 use std::fmt;
-use std::io::IsTerminal;
 
 use serde_json::{Map, Value};
 use tracing::field::{Field, Visit};
@@ -13,7 +12,7 @@ use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields};
 use tracing_subscriber::registry::LookupSpan;
 use windlass_cluster::clock;
 
-use crate::cli::Failure;
+use crate::cli::{self, Failure};
 
 /// Libraries that carry requests. That a cluster can't be reached is reported by its conditions, events and
 /// metrics, once; kube's client would say it at ERROR for each attempt.
@@ -42,7 +41,7 @@ pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
-        .with_ansi(std::io::stderr().is_terminal());
+        .with_ansi(cli::has_colour(&std::io::stderr()));
     match format {
         LogFormat::Text => log.init(),
         LogFormat::Json => log.json().event_format(Flat).init(),

@@ -1,6 +1,5 @@
 //! `windlass migrate`: the hub does the work; this asks for it and tells what it waits for.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -11,6 +10,7 @@ use windlass_api::names::member_namespace;
 use windlass_cluster::{Writer, clock};
 
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::connection::{HubConnection, MemberConnection};
 use crate::follow;
 use crate::join::{self, claim::Joining};
 
@@ -28,17 +28,15 @@ pub struct Args {
     /// Who delivers to the cluster: the hub (push) or an agent on the cluster (pull).
     #[arg(long, env = "WINDLASS_TO", value_enum)]
     to: Mode,
-    /// Kubeconfig of the hub.
-    #[arg(long, env = "WINDLASS_HUB_KUBECONFIG")]
-    hub_kubeconfig: PathBuf,
-    /// With --to push: kubeconfig of the member, with administrator rights. Its credentials are not stored.
-    #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG", required_if_eq("to", "push"))]
-    member_kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    hub: HubConnection,
+    #[command(flatten)]
+    member: MemberConnection,
     /// With --to push: rights of the hub on the member, as in windlass join.
     #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
     rights: String,
     /// With --to push: take over a cluster that another hub manages, as in windlass join.
-    #[arg(long, env = "WINDLASS_TAKE_OVER")]
+    #[arg(long)]
     take_over: bool,
     /// With --to pull: the agent's identity on the hub: User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME.
     #[arg(long, env = "WINDLASS_AGENT", value_parser = identity, required_if_eq("to", "pull"))]
@@ -95,7 +93,11 @@ fn identity(text: &str) -> Result<Identity, String> {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    let hub = cli::hub(&args.hub_kubeconfig, FIELD_MANAGER).await?;
+    cli::warn_if_set("take-over", args.take_over);
+    let member = (args.to == Mode::Push)
+        .then(|| args.member.files(&args.hub.files()))
+        .transpose()?;
+    let hub = cli::hub(args.hub.files(), FIELD_MANAGER).await?;
     let name = &args.name;
     let Some(cluster) = read(&hub, name).await? else {
         return Err(format!("{name} is not in the fleet").into());
@@ -122,9 +124,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     cli::change(&hub, None, name, mark)
         .await
         .map_err(|error| api_failure("updating the MemberCluster", &error))?;
-    match (args.to, &args.member_kubeconfig) {
-        (Mode::Push, Some(member)) => {
-            let joining = Joining::of(&hub, &args.hub_kubeconfig, name, args.take_over).await?;
+    match &member {
+        Some(member) => {
+            let joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
             let uid = join::give_credentials(&hub, name, member, &args.rights, joining).await?;
             let known =
                 |cluster: &mut MemberCluster| cli::annotate(cluster, labels::CLUSTER_UID, &uid);

@@ -18,6 +18,9 @@ pub struct Args {
     /// Kubeconfig of the cluster. Default: the Pod's ServiceAccount; outside of a Pod, KUBECONFIG or ~/.kube/config.
     #[arg(long, env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
+    /// Context of the kubeconfig. Default: its current context.
+    #[arg(long)]
+    context: Option<String>,
     /// Manage only the Runtimes in this namespace. Default: all namespaces.
     #[arg(long, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
@@ -52,5 +55,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         metrics_bind_address: listen::on(args.metrics_bind_address, in_pod, 8080, Some(8080)),
         leader_election_namespace: lease_in,
     };
-    Ok(windlass_operator::run(options, shutdown_signal()?).await?)
+    Ok(
+        windlass_operator::run_in_context(options, args.context.as_deref(), shutdown_signal()?)
+            .await?,
+    )
 }

@@ -5,7 +5,6 @@ mod adopt;
 mod delete;
 mod find;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -14,10 +13,11 @@ use windlass_cluster::clock;
 
 use self::find::{Found, Idle, Orphan, Unasked, find};
 use crate::cli::{self, Failure};
+use crate::connection::Connection;
 use crate::members::Members;
+use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
 use crate::run::At;
-use crate::screen::Output;
 use crate::table::{age, cells, line, table};
 
 /// How we appear in managedFields on the hub.
@@ -44,9 +44,8 @@ struct List {
     /// List only orphans on this cluster.
     #[arg(long)]
     cluster: Option<String>,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    connection: Connection,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
@@ -83,9 +82,8 @@ struct Which {
     /// How long to wait for the result: 120, 120s or 2m.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = cli::seconds)]
     timeout: Duration,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    connection: Connection,
 }
 
 impl Which {
@@ -113,10 +111,10 @@ impl Which {
     }
 }
 
-fn at(kubeconfig: Option<PathBuf>) -> At {
+fn at(connection: Connection) -> At {
     At {
         namespace: String::new(),
-        kubeconfig,
+        connection,
     }
 }
 
@@ -161,21 +159,19 @@ struct View<'a> {
 }
 
 async fn list(args: List) -> Result<(), Failure> {
-    let hub = at(args.kubeconfig).hub(FIELD_MANAGER).await?;
+    let hub = at(args.connection).hub(FIELD_MANAGER).await?;
     let members = Members::of(hub.client()).await?;
     let found = find(&hub, members.into(), args.cluster.as_deref()).await?;
-    cli::print(&match args.output {
-        Output::Table => text(&found),
-        Output::Json => {
-            let view = |orphan| View::of(orphan);
-            let listed = Listed {
-                orphans: found.orphans.iter().map(view).collect(),
-                bindings: found.idle.iter().map(IdleView::of).collect(),
-                unasked: &found.unasked,
-            };
-            serde_json::to_string_pretty(&listed)? + "\n"
-        }
-    })
+    let listed = Listed {
+        orphans: found.orphans.iter().map(View::of).collect(),
+        bindings: found.idle.iter().map(IdleView::of).collect(),
+        unasked: &found.unasked,
+    };
+    let names = found
+        .orphans
+        .iter()
+        .map(|orphan| fleet_name("AppliedWork", &orphan.name));
+    args.output.print(&text(&found), &listed, names)
 }
 
 impl<'a> IdleView<'a> {

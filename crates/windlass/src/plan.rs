@@ -13,12 +13,15 @@ use prometheus::Registry;
 use serde::Serialize;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Preview, Proposal};
 
 use crate::cli::{self, Failure, api_failure};
+use crate::connection::Connection;
+use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
 
 #[derive(clap::Args)]
@@ -42,9 +45,8 @@ pub struct Args {
     /// field.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    connection: Connection,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
@@ -57,15 +59,6 @@ pub struct Args {
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     placeable: Placeable,
-}
-
-/// Output format.
-#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Output {
-    /// Human-readable text.
-    Table,
-    /// One JSON object.
-    Json,
 }
 
 /// The complete output for a placement.
@@ -84,7 +77,7 @@ struct Report<'a> {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    let kubeconfig = cli::kubeconfig(args.kubeconfig.as_ref());
+    let kubeconfig = args.connection.files();
     let registry = Registry::new();
     let client = reader(&kubeconfig, &registry).await?;
     let filter = args.placeable.filter()?;
@@ -118,17 +111,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         Some(_) => switch::read(&client, &live).await?,
         None => Vec::new(),
     };
-    cli::print(&match args.output {
-        Output::Table => text::of(&preview, &made.warnings, args.all) + &switch::text(&switches),
-        Output::Json => {
-            serde_json::to_string_pretty(&Report {
-                preview: &preview,
-                switch_to_apply: &switches,
-                warnings: &made.warnings,
-                requests: requests(&registry),
-            })? + "\n"
-        }
-    })?;
+    let all = args.all || args.output == Output::Wide;
+    let text = text::of(&preview, &made.warnings, all) + &switch::text(&switches);
+    let report = Report {
+        preview: &preview,
+        switch_to_apply: &switches,
+        warnings: &made.warnings,
+        requests: requests(&registry),
+    };
+    args.output
+        .print(&text, &report, [fleet_name(&preview.kind, &preview.name)])?;
     if undecided {
         return Err("no decision is possible; the condition says why".into());
     }
@@ -139,7 +131,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 pub async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failure> {
     let options = ConnectOptions::new("hub").reading();
     let requests = RequestCounter::new(registry)?;
-    let client = connect(kubeconfig.read()?, &options, &requests).await?;
+    let client = retrying(connect(kubeconfig.read()?, &options, &requests).await?);
     cli::require_hub(&client, kubeconfig).await?;
     Ok(client)
 }

@@ -10,7 +10,6 @@ mod kept;
 mod text;
 mod wanted;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,10 +21,11 @@ pub use self::accept::{Keeper, settle};
 use self::kept::Kept;
 use self::wanted::Wanted;
 use crate::cli::{self, Failure, print_line};
+use crate::connection::Connection;
 use crate::members::Members;
+use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
 use crate::run::At;
-use crate::screen::Output;
 
 /// How we appear in managedFields.
 pub const FIELD_MANAGER: &str = "windlass-recover";
@@ -57,9 +57,8 @@ pub struct Args {
     /// clusters.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = cli::seconds)]
     timeout: Duration,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    connection: Connection,
     /// Output format, if you don't use --accept.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
@@ -118,7 +117,7 @@ impl Args {
     fn at(&self) -> At {
         At {
             namespace: self.namespace.clone(),
-            kubeconfig: self.kubeconfig.clone(),
+            connection: self.connection.clone(),
         }
     }
 }
@@ -128,7 +127,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let of = args.of();
     let until = clock::monotonic() + args.timeout;
     let all = kept::read(hub.client(), &of).await?;
-    if all.is_empty() && args.output == Output::Table {
+    if all.is_empty() && args.output.is_text() {
         print_line("the hub knows the version on every cluster: there is nothing to decide");
         return Ok(());
     }
@@ -159,8 +158,9 @@ async fn show(
         .zip(found)
         .map(|(kept, found)| text::View::of(kept, found))
         .collect();
-    cli::print(&match args.output {
-        Output::Table => text::of(&views, &args.command()),
-        Output::Json => serde_json::to_string_pretty(&views)? + "\n",
-    })
+    let names = all
+        .iter()
+        .map(|kept| fleet_name(kept.binding.kind_text(), &ObjectKey::of(&kept.binding).name));
+    args.output
+        .print(&text::of(&views, &args.command()), &views, names)
 }

@@ -6,18 +6,20 @@ mod text;
 mod view;
 mod watch;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::Api;
 use kube::api::ListParams;
+use serde::Deserialize;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 
 use crate::cli::{self, Failure, api_failure};
-use crate::screen::Output;
+use crate::connection::Connection;
+use crate::listing::{self, Listing, Row};
+use crate::output::Output;
 
 /// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-run";
@@ -36,12 +38,21 @@ enum Command {
         at: At,
         /// List only the runs of this placement.
         placement: Option<String>,
+        /// List all namespaces, even if one is set.
+        #[arg(long, short = 'A')]
+        all_namespaces: bool,
+        /// After the list, print each run that changes.
+        #[arg(long, short)]
+        watch: bool,
         /// Output format.
         #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
         output: Output,
     },
     /// Show a run: its stages, what they wait for, and its clusters.
     Show {
+        /// Follow the run, as `run watch` does.
+        #[arg(long, short)]
+        watch: bool,
         #[command(flatten)]
         of: Which,
         /// Output format.
@@ -87,16 +98,15 @@ pub struct At {
         hide_default_value = true
     )]
     pub namespace: String,
-    /// Kubeconfig of the hub. Default: the one that kubectl uses.
-    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
-    pub kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    pub connection: Connection,
 }
 
 impl At {
     /// A writer on the hub. Whether it is one shows by what it answers: people who steer runs may not be
     /// allowed to look at anything else.
     pub async fn hub(&self, field_manager: &'static str) -> Result<Writer, Failure> {
-        let kubeconfig = cli::kubeconfig(self.kubeconfig.as_ref()).read()?;
+        let kubeconfig = self.connection.files().read()?;
         let client = cli::client(kubeconfig).await?;
         Ok(Writer::new(client, field_manager))
     }
@@ -112,10 +122,7 @@ impl At {
         if !self.namespace.is_empty() {
             flags += &format!(" -n {}", self.namespace);
         }
-        if let Some(path) = &self.kubeconfig {
-            flags += &format!(" --kubeconfig {}", path.display());
-        }
-        flags
+        flags + &self.connection.flags()
     }
 }
 
@@ -152,11 +159,26 @@ impl Which {
 pub async fn run(args: Args) -> Result<(), Failure> {
     match args.command {
         Command::List {
-            at,
+            mut at,
             placement,
+            all_namespaces,
+            watch,
             output,
-        } => list(&at, placement.as_deref(), output).await,
-        Command::Show { of, output } => {
+        } => {
+            if all_namespaces {
+                at.namespace.clear();
+            }
+            match watch {
+                true => watch_list(&at, placement.as_deref(), output).await,
+                false => list(&at, placement.as_deref(), output).await,
+            }
+        }
+        Command::Show {
+            of,
+            output,
+            watch: true,
+        } => follow(&of, output, None).await,
+        Command::Show { of, output, .. } => {
             let hub = of.at.hub(FIELD_MANAGER).await?;
             let mut view = view::of(&of.read(&hub).await?);
             let placements: Api<Placement> = api_in(hub.client().clone(), &of.at.namespace);
@@ -164,26 +186,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             if let Ok(Some(placement)) = placements.get_opt(&view.placement).await {
                 view.explain(&placement);
             }
-            cli::print(&match output {
-                Output::Table => text::show(&view, &of.at.flags(), clock::now(), None),
-                Output::Json => serde_json::to_string_pretty(&view)? + "\n",
-            })
+            let text = text::show(&view, &of.at.flags(), clock::now(), None);
+            output.print(&text, &view, [text::name(&view)])
         }
         Command::Watch {
             of,
             output,
             timeout,
-        } => {
-            let hub = of.at.hub(FIELD_MANAGER).await?;
-            let name = of.read(&hub).await?.spec.placement_name;
-            let placements = api_in(hub.client().clone(), &of.at.namespace);
-            let about = watch::About {
-                key: of.key(),
-                placement: ObjectKey::namespaced(&of.at.namespace, &name),
-                flags: of.at.flags(),
-            };
-            watch::follow(of.api(&hub), placements, &about, output, timeout).await
-        }
+        } => follow(&of, output, timeout).await,
         Command::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
         Command::Stop(of) => act::stop(&of).await,
         Command::Resume(of) | Command::Start(of) => act::resume(&of).await,
@@ -195,10 +205,47 @@ async fn list(at: &At, placement: Option<&str>, output: Output) -> Result<(), Fa
     let mut runs = runs(&hub, &at.namespace).await?;
     runs.retain(|run| placement.is_none_or(|name| run.spec.placement_name == name));
     let views: Vec<view::View> = runs.iter().map(view::of).collect();
-    cli::print(&match output {
-        Output::Table => text::list(&views, clock::now()),
-        Output::Json => serde_json::to_string_pretty(&views)? + "\n",
-    })
+    output.print(
+        &text::list(&views, output, clock::now()),
+        &views,
+        views.iter().map(text::name),
+    )
+}
+
+async fn watch_list(at: &At, placement: Option<&str>, output: Output) -> Result<(), Failure> {
+    let listing = Listing {
+        kinds: listing::scopes::<UpdateRun>(&at.namespace),
+        namespace: &at.namespace,
+        name: None,
+        heading: text::heading(output),
+        describe: &|object, now| {
+            let run = view::of(&UpdateRun::deserialize(object)?);
+            let row = Row {
+                name: text::name(&run),
+                cells: text::list_row(&run, output, now),
+                view: serde_json::to_value(&run)?,
+            };
+            Ok(placement
+                .is_none_or(|name| run.placement == name)
+                .then_some(row))
+        },
+        output,
+    };
+    listing
+        .watch(at.hub(FIELD_MANAGER).await?.client(), None)
+        .await
+}
+
+async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
+    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let name = of.read(&hub).await?.spec.placement_name;
+    let placements = api_in(hub.client().clone(), &of.at.namespace);
+    let about = watch::About {
+        key: of.key(),
+        placement: ObjectKey::namespaced(&of.at.namespace, &name),
+        flags: of.at.flags(),
+    };
+    watch::follow(of.api(&hub), placements, &about, output, timeout).await
 }
 
 /// The runs of a namespace; without one, those of both scopes that one may see. The newest comes last.

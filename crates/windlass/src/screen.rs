@@ -5,18 +5,10 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use jiff::Timestamp;
 
 use crate::cli::Failure;
+use crate::output::{self, Output};
 
 /// Lines of a terminal that does not say how many it has.
 const HEIGHT: usize = 24;
-
-/// Output format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Output {
-    /// Human-readable text.
-    Table,
-    /// One JSON object for each item. When you follow an item, each change is one line.
-    Json,
-}
 
 /// Something that is followed, as it is now.
 pub trait Shown {
@@ -24,6 +16,8 @@ pub trait Shown {
     fn whole(&self, now: Timestamp) -> String;
     /// In a line, for people.
     fn line(&self) -> String;
+    /// For `--output name`.
+    fn name(&self) -> String;
     /// In a line, for programs.
     ///
     /// # Errors
@@ -58,7 +52,7 @@ impl Screen {
         Self {
             output,
             // A terminal may well be read by a program, by way of jq.
-            is_terminal: is_terminal && output == Output::Table,
+            is_terminal: is_terminal && output.is_text(),
             last: String::new(),
             height: || terminal_size::terminal_size().map(|(_, rows)| rows.0.into()),
         }
@@ -85,16 +79,21 @@ impl Screen {
         let lines = (self.height)().unwrap_or(HEIGHT).saturating_sub(1).max(2);
         let shown = match (self.is_terminal, self.output) {
             (true, _) => fitting(&of.whole(now), lines),
-            (false, Output::Table) => of.line(),
+            (false, Output::Table | Output::Wide) => of.line(),
             (false, Output::Json) => of.json()?,
+            (false, Output::Yaml) => output::yaml(&of.json()?)?,
+            (false, Output::Name) => of.name(),
         };
         if shown == self.last {
             return Ok(None);
         }
         let text = match (self.is_terminal, self.output) {
             (true, _) => redrawn(self.last.lines().count().min(lines), &shown),
-            (false, Output::Table) => format!("{} {shown}\n", now.strftime("%H:%M:%S")),
-            (false, Output::Json) => format!("{shown}\n"),
+            (false, Output::Table | Output::Wide) => {
+                format!("{} {shown}\n", now.strftime("%H:%M:%S"))
+            }
+            (false, Output::Yaml) => format!("---\n{shown}"),
+            (false, Output::Json | Output::Name) => format!("{shown}\n"),
         };
         self.last = shown;
         Ok(Some(text))
@@ -141,6 +140,10 @@ mod tests {
 
         fn line(&self) -> String {
             unreachable!("it is a terminal")
+        }
+
+        fn name(&self) -> String {
+            self.line()
         }
 
         fn json(&self) -> Result<String, Failure> {

@@ -12,12 +12,13 @@ mod target;
 mod view;
 mod watch;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
-use kube::api::ListParams;
+use kube::api::{ApiResource, ListParams};
 use kube::{Api, Client};
+use serde::Deserialize;
 use windlass_api::ObjectKey;
+use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::now;
@@ -26,9 +27,11 @@ use windlass_hub::caches::scoped::api_in;
 use self::component::Summary;
 use self::idle::Among;
 use self::placement::{of_clusters, of_placements};
-use self::target::{Kind, Target};
+use self::target::{Kind, KindNames, Target};
 use crate::cli::{self, Failure, api_failure};
-use crate::screen::Output;
+use crate::connection::Connection;
+use crate::listing::{self, Listing, Row};
+use crate::output::Output;
 
 /// Clusters in a table that nobody asked for.
 const ROWS: usize = 20;
@@ -53,77 +56,162 @@ pub struct Args {
         hide_default_value = true
     )]
     namespace: String,
-    /// Kubeconfig of the hub or, for an object of another kind, of its cluster. Default: the one that kubectl uses.
-    #[arg(long, env = "WINDLASS_KUBECONFIG")]
-    kubeconfig: Option<PathBuf>,
+    /// List all namespaces, even if one is set.
+    #[arg(long, short = 'A')]
+    all_namespaces: bool,
+    #[command(flatten)]
+    connection: Connection,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
     /// Follow the placement until its latest index is available on every cluster. On a terminal, the table is updated
-    /// in place. Otherwise, each change is a line with the time in UTC.
-    #[arg(long, short, env = "WINDLASS_WATCH", requires = "what")]
+    /// in place. Otherwise, each change is a line with the time in UTC. For lists and other kinds, print each change
+    /// until you press Ctrl-C.
+    #[arg(long, short, env = "WINDLASS_WATCH")]
     watch: bool,
     /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = cli::seconds)]
     timeout: Option<Duration>,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: Args) -> Result<(), Failure> {
     let target = Target::parse(args.what.as_deref(), args.name.as_deref())?;
-    if args.watch && !matches!(target, Target::Placement(..)) {
-        return Err(
-            "--watch works only for a placement; for other objects, use kubectl get --watch".into(),
-        );
-    }
-    let kubeconfig = cli::kubeconfig(args.kubeconfig.as_ref());
-    if let Target::Object(kind, name) = target {
-        // Objects of other kinds may be on any cluster.
-        let client = cli::client(kubeconfig.read()?).await?;
-        let object = component::read(&client, &kind, &args.namespace, &name).await?;
-        return of_one(&Summary::of(&object, now()), args.output);
-    }
-    let hub = cli::hub(kubeconfig, "windlass-status").await?;
-    let client = hub.client();
-    match target {
-        Target::Placement(name, kind) => {
-            of_named(client, &key_of(&name, kind, &args)?, &args).await
+    if args.all_namespaces {
+        if args.what.is_some() && target != Target::Addons {
+            return Err(cli::Exit::usage(
+                "--all-namespaces works only for lists; use -n NAMESPACE",
+            )
+            .into());
         }
+        args.namespace.clear();
+    }
+    let kubeconfig = args.connection.files();
+    let client = &cli::client(kubeconfig.read()?).await?;
+    // Objects of other kinds may be on any cluster, and a tenant may not list cluster-scoped kinds.
+    if !matches!(target, Target::Object(..)) && args.namespace.is_empty() {
+        cli::require_hub(client, &kubeconfig).await?;
+    }
+    match target {
+        Target::Object(kind, name) => of_object(client, &kind, &name, &args).await,
+        Target::Placement(name, kind) => {
+            of_named(client, &key_of(&name, kind, &args.namespace)?, &args).await
+        }
+        Target::Placements if args.watch => watch_placements(client, &args).await,
+        Target::Placements => of_all(client, &args).await,
         Target::Addon(name) => {
             let addon = addon::get(client, &name).await?;
-            match args.output {
-                Output::Table => cli::print(&addon::text(&addon, now())?),
-                Output::Json => of_one(&addon::summary(&addon, now())?, args.output),
+            if args.watch {
+                return watch_addons(client, Some(&name), &args).await;
             }
+            let summary = addon::summary(&addon, now())?;
+            args.output.print(
+                &addon::text(&addon, now())?,
+                &summary.view(),
+                [summary.name(ADDON_GROUP)],
+            )
         }
+        Target::Addons if args.watch => watch_addons(client, None, &args).await,
         Target::Addons => {
             let addons = addon::list(client).await?;
-            cli::print(&match args.output {
-                Output::Table => addon::texts(&addons, now())?,
-                Output::Json => {
-                    let summaries = addons.iter().map(|addon| addon::summary(addon, now()));
-                    let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
-                    view::pretty(&summaries.iter().map(Summary::view).collect::<Vec<_>>())?
-                }
-            })
+            let summaries = addons.iter().map(|addon| addon::summary(addon, now()));
+            let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
+            let views: Vec<_> = summaries.iter().map(Summary::view).collect();
+            let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
+            args.output
+                .print(&addon::texts(&addons, now())?, &views, names)
         }
-        Target::Placements | Target::Object(..) => {
-            let list = list(client, &args.namespace).await?;
-            cli::print(&match args.output {
-                Output::Table => {
-                    let missing = missing::read(client, &args.namespace, &list).await?;
-                    let among = match args.namespace.as_str() {
-                        "" => Among::All,
-                        _ => Among::Some,
-                    };
-                    let idle = idle::read(client, &list, among).await?;
-                    let stopped = alive::warning(client, now()).await;
-                    of_placements(&list, now()) + &missing::text(&missing) + &idle + &stopped
-                }
-                Output::Json => {
-                    view::pretty(&list.iter().map(|p| view::of(p, None)).collect::<Vec<_>>())?
-                }
-            })
-        }
+    }
+}
+
+async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
+    let list = list(client, &args.namespace).await?;
+    let mut text = of_placements(&list, args.output, now());
+    if args.output.is_text() {
+        let among = match args.namespace.as_str() {
+            "" => Among::All,
+            _ => Among::Some,
+        };
+        text += &missing::text(&missing::read(client, &args.namespace, &list).await?);
+        text += &idle::read(client, &list, among).await?;
+        text += &alive::warning(client, now()).await;
+    }
+    let views: Vec<_> = list
+        .iter()
+        .map(|placement| view::of(placement, None))
+        .collect();
+    args.output
+        .print(&text, &views, list.iter().map(placement::name))
+}
+
+async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
+    let listing = Listing {
+        kinds: listing::scopes::<Placement>(&args.namespace),
+        namespace: &args.namespace,
+        name: None,
+        heading: placement::heading(args.output),
+        describe: &|object, now| {
+            let placement = Placement::deserialize(object)?;
+            Ok(Some(Row {
+                name: placement::name(&placement),
+                cells: placement::list_row(&placement, args.output, now),
+                view: serde_json::to_value(view::of(&placement, None))?,
+            }))
+        },
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Result<(), Failure> {
+    let listing = Listing {
+        kinds: vec![ApiResource::erase::<Addon>(&())],
+        namespace: "",
+        name,
+        heading: Summary::heading(),
+        describe: &|object, now| {
+            addon::summary(&Addon::deserialize(object)?, now)?
+                .row(ADDON_GROUP, now)
+                .map(Some)
+        },
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+async fn of_object(
+    client: &Client,
+    kind: &KindNames,
+    name: &str,
+    args: &Args,
+) -> Result<(), Failure> {
+    let (kind, object) = component::read(client, kind, &args.namespace, name).await?;
+    if !args.watch {
+        let summary = Summary::of(&object, now());
+        return args.output.print(
+            &summary.text(now()),
+            &summary.view(),
+            [summary.name(&kind.group)],
+        );
+    }
+    let listing = Listing {
+        kinds: vec![kind.clone()],
+        namespace: object["metadata"]["namespace"].as_str().unwrap_or_default(),
+        name: Some(name),
+        heading: Summary::heading(),
+        describe: &|object, now| Summary::of(object, now).row(&kind.group, now).map(Some),
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+/// The placement that an argument such as `web` or `rp/web` names.
+pub fn placement_key(what: &str, namespace: &str) -> Result<ObjectKey, Failure> {
+    match Target::parse(Some(what), None)? {
+        Target::Placement(name, kind) => key_of(&name, kind, namespace),
+        _ => Err(cli::Exit::usage(&format!(
+            "{what} is not a placement; use NAME, crp/NAME or rp/NAME"
+        ))
+        .into()),
     }
 }
 
@@ -166,8 +254,8 @@ pub fn is_held_up(placement: &Placement, cluster: &str) -> bool {
 }
 
 /// Where a placement is.
-fn key_of(name: &str, kind: Kind, args: &Args) -> Result<ObjectKey, Failure> {
-    match (kind, args.namespace.as_str()) {
+fn key_of(name: &str, kind: Kind, namespace: &str) -> Result<ObjectKey, Failure> {
+    match (kind, namespace) {
         (Kind::Namespaced, "") => {
             Err(format!("ResourcePlacement {name} needs a namespace; add -n NAMESPACE").into())
         }
@@ -207,21 +295,19 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
             (None, why)
         }
     };
-    cli::print(&match args.output {
-        Output::Table => {
-            let idle = idle::read(client, std::slice::from_ref(&placement), Among::Some).await?;
-            let stopped = alive::warning(client, now()).await;
-            of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown + &idle + &stopped
-        }
-        Output::Json => view::pretty(&view::of(&placement, clocks.as_ref()))?,
-    })
-}
-
-fn of_one(summary: &Summary, output: Output) -> Result<(), Failure> {
-    cli::print(&match output {
-        Output::Table => summary.text(now()),
-        Output::Json => view::pretty(&summary.view())?,
-    })
+    let mut text = of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown;
+    if args.output == Output::Wide {
+        text += &format!("\n{}", placement::resources(&placement));
+    }
+    if args.output.is_text() {
+        text += &idle::read(client, std::slice::from_ref(&placement), Among::Some).await?;
+        text += &alive::warning(client, now()).await;
+    }
+    args.output.print(
+        &text,
+        &view::of(&placement, clocks.as_ref()),
+        [placement::name(&placement)],
+    )
 }
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
@@ -248,7 +334,7 @@ async fn list(client: &Client, namespace: &str) -> Result<Vec<Placement>, Failur
 }
 
 /// A placement the way messages name it.
-fn text(key: &ObjectKey) -> String {
+pub fn text(key: &ObjectKey) -> String {
     match Scope::of_namespace(Some(&key.namespace)) {
         Scope::Cluster => format!("ClusterResourcePlacement {key}"),
         Scope::Namespaced => format!("ResourcePlacement {key}"),
@@ -261,15 +347,6 @@ mod tests {
 
     #[test]
     fn where_a_placement_is_looked_for() {
-        let asked = |namespace: &str| Args {
-            what: None,
-            name: None,
-            namespace: namespace.to_owned(),
-            kubeconfig: None,
-            output: Output::Table,
-            watch: false,
-            timeout: None,
-        };
         for (kind, namespace, expected) in [
             (Kind::Either, "", Some("web")),
             (Kind::Either, "shop", Some("shop/web")),
@@ -277,7 +354,7 @@ mod tests {
             (Kind::Namespaced, "shop", Some("shop/web")),
             (Kind::Namespaced, "", None),
         ] {
-            let key = key_of("web", kind, &asked(namespace)).ok();
+            let key = key_of("web", kind, namespace).ok();
             let key = key.map(|key| key.to_string());
             assert_eq!(key.as_deref(), expected, "{kind:?} {namespace}");
         }

@@ -1,7 +1,5 @@
 //! `windlass uncordon`: the end of a drain.
 
-use std::path::PathBuf;
-
 use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
@@ -10,20 +8,20 @@ use windlass_cluster::ApiError;
 use windlass_rollout::is_over;
 
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::connection::HubConnection;
 use crate::drain::taint;
 
 #[derive(clap::Args)]
 pub struct Args {
     /// Name of the cluster.
     name: String,
-    /// Kubeconfig of the hub.
-    #[arg(long, alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
-    hub_kubeconfig: PathBuf,
+    #[command(flatten)]
+    hub: HubConnection,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     let (hub, name) = (
-        cli::hub(&args.hub_kubeconfig, "windlass-uncordon").await?,
+        cli::hub(args.hub.files(), "windlass-uncordon").await?,
         &args.name,
     );
     let clear = |cluster: &mut MemberCluster| {

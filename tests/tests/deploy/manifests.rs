@@ -1,41 +1,14 @@
 //! What is in the manifests.
 
-use std::path::Path;
-
-use serde::Deserialize;
 use serde_json::Value;
-use windlass_tests::root;
+use windlass_tests::programs::kustomize;
 
 use super::Overlay;
-
-/// What kustomize makes of a folder.
-fn rendered(folder: &Path) -> Vec<Value> {
-    let bin = std::process::Command::new(root().join("hack/fleet"))
-        .arg("bin")
-        .output()
-        .unwrap()
-        .stdout;
-    let kubectl = Path::new(String::from_utf8(bin).unwrap().trim()).join("kubectl");
-    let out = std::process::Command::new(kubectl)
-        .arg("kustomize")
-        .arg(folder)
-        .output()
-        .unwrap();
-    assert!(
-        out.status.success(),
-        "{}",
-        String::from_utf8_lossy(&out.stderr)
-    );
-    let text = String::from_utf8(out.stdout).unwrap();
-    yaml_serde::Deserializer::from_str(&text)
-        .map(|document| Value::deserialize(document).unwrap())
-        .collect()
-}
 
 #[test]
 fn no_write_right_has_a_wildcard() {
     const READS: [&str; 3] = ["get", "list", "watch"];
-    let objects = rendered(&root().join("deploy"));
+    let objects = kustomize("deploy");
     let roles: Vec<&Value> = objects
         .iter()
         .filter(|object| object["kind"] == "ClusterRole" || object["kind"] == "Role")
@@ -96,7 +69,7 @@ fn no_write_right_has_a_wildcard() {
 fn monitoring_is_an_option() {
     let kinds = |text: &str| -> Vec<String> {
         let overlay = Overlay::new("monitoring", text);
-        rendered(&overlay.0)
+        kustomize(&overlay.0)
             .iter()
             .map(|object| object["kind"].as_str().unwrap().to_owned())
             .collect()

@@ -17,6 +17,9 @@ pub struct PlacementStatus {
     /// One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement_statuses: Option<Vec<PerClusterPlacementStatus>>,
+    /// The generation that the condition Ready describes; -1 until the hub has seen the placement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub observed_generation: Option<i64>,
     /// Conditions of the placement as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]

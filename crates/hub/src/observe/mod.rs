@@ -13,6 +13,7 @@ pub mod summary;
 pub mod tally;
 #[cfg(test)]
 mod tests;
+mod traces;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,6 +45,7 @@ use self::evictions::{EvictionCollector, EvictionTally, State};
 use self::runs::RunObserver;
 use self::summary::Summary;
 use self::tally::{PlacementFacts, Tally};
+use self::traces::Traces;
 use crate::queues::Queues;
 
 /// The reporting controller in the hub's events.
@@ -58,6 +60,7 @@ pub struct Observer {
     events: Events,
     runs: RunObserver,
     addons: AddonObserver,
+    pub(crate) traces: Traces,
 }
 
 impl Observer {
@@ -87,6 +90,7 @@ impl Observer {
             events,
             runs,
             addons,
+            traces: Traces::default(),
         })
     }
 
@@ -102,6 +106,7 @@ impl Observer {
         let mut tally = self.lock();
         let Some(new) = &change.new else {
             tally.placement_gone(&name);
+            self.traces.end(&change.key, "Deleted");
             return;
         };
         let facts = PlacementFacts::of(new);

@@ -19,10 +19,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
-use windlass_plan::placement::bindings;
 use windlass_plan::placement::picture::Writes;
 use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::placement::runs::RunStep;
+use windlass_plan::placement::{bindings, readiness};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, until};
@@ -40,6 +40,20 @@ enum FailedWrite {
     Decision(ApiError),
     /// The status of the update run with this name can't be written.
     Run(String, ApiError),
+}
+
+/// Whether a plan reacts to a new spec, to new content, or to anything else that changes a cluster.
+fn is_change(placement: &Placement, plan: &PlacementPlan) -> bool {
+    let mut conditions = placement
+        .status
+        .iter()
+        .flat_map(|status| status.conditions.iter().flatten());
+    !conditions.any(|condition| condition.observed_generation == placement.metadata.generation)
+        || plan
+            .snapshots
+            .as_ref()
+            .is_some_and(|snapshots| !snapshots.create.is_empty())
+        || !plan.bindings.is_empty()
 }
 
 impl Actor {
@@ -82,9 +96,15 @@ impl Actor {
         if let Some(mut memory) = self.memory.get_mut(key) {
             memory.reported.clear();
         }
+        let began = clock::precise_now();
         let mut state = self.read(&placement).await;
         let plan = self.write_decisions(&mut state).await;
-        self.carry_out(state, plan).await
+        let traces = &self.world.observer.traces;
+        if is_change(&placement, &plan) {
+            traces.begin(&placement, plan.latest.index, began);
+        }
+        let step = traces.step(key, "reconcile", began);
+        step.finish(self.carry_out(state, plan).await)
     }
 
     async fn remove(&self, key: &ObjectKey, placement: &Placement) -> Result<Next, ApiError> {
@@ -216,6 +236,10 @@ impl Actor {
         }
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;
+        if let (Ok(_), Some(status)) = (&reported, &plan.status) {
+            let readiness = || readiness::of(&state.picture, &plan.latest, status);
+            self.world.observer.traces.reported(&key, readiness);
+        }
         let evicted = self.write_evictions(&mut state.picture, &mut plan).await;
         if let Some(error) = state.aborted {
             return Err(error);

@@ -74,7 +74,13 @@ impl Actor {
             let mut changed = placement.clone();
             let _own = self.world.queues.own.write(placement, &status);
             changed.status = Some(status);
-            let live = self.writer.replace_status(&changed).await?;
+            let traces = &self.world.observer.traces;
+            let step = traces.step(
+                &ObjectKey::of(placement),
+                "write status",
+                clock::precise_now(),
+            );
+            let live = step.finish(self.writer.replace_status(&changed).await)?;
             let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);
             self.world.placements.observe(live);

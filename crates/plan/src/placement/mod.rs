@@ -7,6 +7,7 @@ pub mod picture;
 pub mod plan;
 pub mod policy;
 pub mod protection;
+pub mod readiness;
 mod run_facts;
 pub mod runs;
 pub mod status;

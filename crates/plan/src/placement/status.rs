@@ -23,6 +23,7 @@ use windlass_status::transitions::{DELETION_PROTECTED, placement_deletion_held};
 use super::bindings::{Digests, behind};
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
+use super::readiness;
 use super::writes::PlacementPlan;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
@@ -111,6 +112,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan) -> Draft {
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
     set_deletion_held(picture, &mut status);
+    readiness::report(picture, latest, &mut status);
     Draft {
         status,
         missing: contents.missing,
@@ -127,8 +129,10 @@ pub(super) fn undecided(
     let (placement, latest) = (&picture.placement, &plan.latest);
     let generation = decided_generation(&picture.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
+        let mut status = standing(placement, scheduling, picture.status_form, picture.now);
+        readiness::report(picture, latest, &mut status);
         return Draft {
-            status: standing(placement, scheduling, picture.status_form, picture.now),
+            status,
             missing: None,
         };
     };
@@ -157,6 +161,7 @@ pub(super) fn undecided(
     };
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
+    readiness::report(picture, latest, &mut status);
     Draft {
         status,
         missing: contents.missing,

@@ -114,6 +114,16 @@ fn yaml(id: &ManifestId, mut object: Value) -> String {
     yaml_serde::to_string(&object).unwrap_or_default()
 }
 
+/// Shows removed lines in red, and added lines in green.
+pub fn coloured(diff: &str) -> String {
+    let colour = |line: &str| match line.chars().next() {
+        Some('-') => format!("\x1b[31m{line}\x1b[0m\n"),
+        Some('+') => format!("\x1b[32m{line}\x1b[0m\n"),
+        _ => format!("{line}\n"),
+    };
+    diff.lines().map(colour).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,7 +1,5 @@
 //! `join` and the claim of a cluster: one that another hub manages is not taken from it by the way.
 
-use std::path::Path;
-
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
@@ -52,7 +50,7 @@ enum Choice {
 impl Joining {
     pub async fn of(
         hub: &Writer,
-        kubeconfig: &Path,
+        kubeconfig: &Files,
         cluster: &str,
         take_over: bool,
     ) -> Result<Self, Failure> {
@@ -63,7 +61,7 @@ impl Joining {
             uid: uid
                 .map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?,
             copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
-            server: endpoint::of(&Files::from(kubeconfig).read()?)?.server,
+            server: endpoint::of(&kubeconfig.read()?)?.server,
             cluster: cluster.to_owned(),
             take_over,
             verbosity: Verbosity::Steps,

@@ -23,7 +23,7 @@ use crate::members::{Members, Use};
 use crate::recover::{Keeper, settle};
 
 pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
-    let hub = at(which.kubeconfig.clone()).hub(FIELD_MANAGER).await?;
+    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), None).await?;
     let orphan = which.among(&found)?;

@@ -26,7 +26,7 @@ const CONCURRENCY: usize = 8;
 const PERIOD: Duration = Duration::from_secs(1);
 
 pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
-    let hub = at(which.kubeconfig.clone()).hub(FIELD_MANAGER).await?;
+    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.among(&found)?;

@@ -87,9 +87,12 @@ RUN          PLACEMENT   INDEX   STAGE   DONE   FAILED   SKIPPED   STATE     SIN
 web-3        web         3       1/2     1/4    1        0         Waiting   5m
 shop/web-3   web         3       0/0     0/0    0        0         Pending   -
 ";
-    assert_eq!(text::list(&views, at("2026-01-01T00:05:00Z")), expected);
     assert_eq!(
-        text::list(&[], at("2026-01-01T00:05:00Z")),
+        text::list(&views, super::Output::Table, at("2026-01-01T00:05:00Z")),
+        expected
+    );
+    assert_eq!(
+        text::list(&[], super::Output::Table, at("2026-01-01T00:05:00Z")),
         "there are no update runs\n"
     );
 }

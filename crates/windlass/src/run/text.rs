@@ -3,22 +3,32 @@
 use std::fmt::Write;
 
 use jiff::Timestamp;
+use kube::Resource;
 use windlass_api::run::TaskType;
+use windlass_api::scoped::{Scope, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_status::duration;
 
 use super::view::{Cluster, ClusterState, Counts, Phase, Stage, StageState, Task, TaskState, View};
+use crate::output::{Output, fleet_name};
 use crate::table::{age, cells, line, table};
 
 /// What a command about the same hub needs besides its own words: ` -n web --kubeconfig hub.kubeconfig`.
 pub type Flags = str;
 
 /// A line per run.
-pub fn list(runs: &[View], now: Timestamp) -> String {
+pub fn list(runs: &[View], output: Output, now: Timestamp) -> String {
     if runs.is_empty() {
         return "there are no update runs\n".to_owned();
     }
-    let heads = [
+    let mut rows = vec![heading(output)];
+    rows.extend(runs.iter().map(|run| list_row(run, output, now)));
+    table(&rows)
+}
+
+/// The heading of a list.
+pub fn heading(output: Output) -> Vec<String> {
+    let mut row = cells([
         "RUN",
         "PLACEMENT",
         "INDEX",
@@ -28,23 +38,39 @@ pub fn list(runs: &[View], now: Timestamp) -> String {
         "SKIPPED",
         "STATE",
         "SINCE",
-    ];
-    let mut rows = vec![cells(heads)];
-    for run in runs {
-        let counts = run.counts;
-        rows.push(cells([
-            &key(run).to_string(),
-            &run.placement,
-            run.index.as_deref().unwrap_or("-"),
-            &format!("{}/{}", run.stage, run.stages_total),
-            &format!("{}/{}", counts.done, counts.total),
-            &counts.failed.to_string(),
-            &counts.skipped.to_string(),
-            run.state.text(),
-            &since(run.since.as_ref(), now),
-        ]));
+    ]);
+    if output == Output::Wide {
+        row.extend(cells(["STRATEGY", "MESSAGE"]));
     }
-    table(&rows)
+    row
+}
+
+/// A run in a list.
+pub fn list_row(run: &View, output: Output, now: Timestamp) -> Vec<String> {
+    let counts = run.counts;
+    let mut row = cells([
+        &key(run).to_string(),
+        &run.placement,
+        run.index.as_deref().unwrap_or("-"),
+        &format!("{}/{}", run.stage, run.stages_total),
+        &format!("{}/{}", counts.done, counts.total),
+        &counts.failed.to_string(),
+        &counts.skipped.to_string(),
+        run.state.text(),
+        &since(run.since.as_ref(), now),
+    ]);
+    if output == Output::Wide {
+        row.extend([line(&run.strategy), line(&run.message)]);
+    }
+    row
+}
+
+/// For `--output name`.
+pub fn name(run: &View) -> String {
+    fleet_name(
+        &UpdateRun::kind(&Scope::of_namespace(run.namespace.as_deref())),
+        &run.run,
+    )
 }
 
 fn key(run: &View) -> ObjectKey {

@@ -13,7 +13,8 @@ use super::view::{self, Phase, View};
 use super::{text, text_of};
 use crate::cli::Failure;
 use crate::follow::{self, Progress};
-use crate::screen::{Output, Reader, Screen, Shown};
+use crate::output::Output;
+use crate::screen::{Reader, Screen, Shown};
 use crate::table::line;
 
 /// How long the first answer may take.
@@ -115,6 +116,10 @@ impl Shown for Followed<'_> {
 
     fn line(&self) -> String {
         text::progress(self.view)
+    }
+
+    fn name(&self) -> String {
+        text::name(self.view)
     }
 
     fn json(&self) -> Result<String, Failure> {

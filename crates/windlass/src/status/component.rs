@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use kube::Client;
-use kube::api::{Api, DynamicObject};
+use kube::api::{Api, ApiResource, DynamicObject};
 use serde::Serialize;
 use serde_json::Value;
 use windlass_api::{ObjectKey, Time};
@@ -17,6 +17,8 @@ use windlass_status::kstatus::Status;
 use super::clock::{Ends, Running};
 use super::target::KindNames;
 use crate::cli::{Failure, api_failure};
+use crate::listing::Row;
+use crate::output;
 use crate::table::{age, line};
 
 /// An object, and how it stands.
@@ -77,7 +79,7 @@ pub async fn read(
     meant: &KindNames,
     namespace: &str,
     name: &str,
-) -> Result<Value, Failure> {
+) -> Result<(ApiResource, Value), Failure> {
     let kinds = Discovery::new(client.clone()).preferred().await;
     let kinds = kinds.map_err(|error| api_failure("listing the API server's kinds", &error))?;
     let kind = meant.find(&kinds)?;
@@ -102,7 +104,7 @@ pub async fn read(
             let mut found = serde_json::to_value(found)?;
             found["apiVersion"] = Value::from(resource.api_version.clone());
             found["kind"] = Value::from(resource.kind.clone());
-            Ok(found)
+            Ok((resource.clone(), found))
         }
         None if kind.namespaced => Err(format!(
             "there is no {} {key}; for another namespace, use -n NAMESPACE, and for another cluster --kubeconfig",
@@ -197,6 +199,28 @@ impl Summary {
             Some(clock) => [clock.waiting(now), clock.times_out(now)],
             None => ["-", "-"].map(str::to_owned),
         }
+    }
+
+    /// The heading for [`Self::row`].
+    pub fn heading() -> Vec<String> {
+        crate::table::cells(["NAME", "HEALTH", "WAITING", "TIMES OUT", "MESSAGE"])
+    }
+
+    /// The object in a list. `group` is its API group.
+    pub fn row(&self, group: &str, now: Timestamp) -> Result<Row, Failure> {
+        let mut cells = vec![self.key.to_string(), self.health.verdict.status.to_string()];
+        cells.extend(self.cells(now));
+        cells.extend(self.why().map(|(_, why)| why));
+        Ok(Row {
+            name: self.name(group),
+            cells,
+            view: serde_json::to_value(self.view())?,
+        })
+    }
+
+    /// For `--output name`.
+    pub fn name(&self, group: &str) -> String {
+        output::name(&self.kind, group, &self.key.name)
     }
 
     /// For programs.

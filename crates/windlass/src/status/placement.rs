@@ -3,46 +3,87 @@
 use std::fmt::Write;
 
 use jiff::Timestamp;
+use windlass_aggregator::readiness::is_summary;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
 };
-use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::placement::{PerClusterPlacementStatus, PlacementType};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey};
+use windlass_plan::placement::status::selected_before;
+use windlass_status::defaults::rollout_type;
 use windlass_status::transitions::placement_deletion_held;
 
 use super::clock::Clocks;
+use crate::output::{Output, fleet_name};
 use crate::table::{self, cells, line, table};
 
 /// One line per placement.
-pub fn of_placements(placements: &[Placement], now: Timestamp) -> String {
+pub fn of_placements(placements: &[Placement], output: Output, now: Timestamp) -> String {
     if placements.is_empty() {
         return "there are no placements\n".to_owned();
     }
-    let mut rows = vec![cells([
-        "PLACEMENT",
-        "INDEX",
-        "AVAILABLE",
-        "STATE",
-        "REASON",
-        "AGE",
-    ])];
-    for placement in placements {
-        let shown = of_placement(placement);
-        rows.push(cells([
-            &ObjectKey::of(placement).to_string(),
-            index(
-                placement
-                    .status
-                    .as_ref()
-                    .and_then(|status| status.observed_resource_index.as_deref()),
-            ),
-            &available(placement),
-            &state(shown).replace(placement.kind_text(), ""),
-            reason(shown),
-            &age(shown, now),
-        ]));
+    let mut rows = vec![heading(output)];
+    rows.extend(
+        placements
+            .iter()
+            .map(|placement| list_row(placement, output, now)),
+    );
+    table(&rows)
+}
+
+/// The heading of a list.
+pub fn heading(output: Output) -> Vec<String> {
+    let mut row = cells(["PLACEMENT", "INDEX", "AVAILABLE", "STATE", "REASON", "AGE"]);
+    if output == Output::Wide {
+        row.extend(cells(["POLICY", "STRATEGY", "MESSAGE"]));
     }
+    row
+}
+
+/// A placement in a list.
+pub fn list_row(placement: &Placement, output: Output, now: Timestamp) -> Vec<String> {
+    let shown = of_placement(placement);
+    let status = placement.status.as_ref();
+    let mut row = cells([
+        &ObjectKey::of(placement).to_string(),
+        index(status.and_then(|status| status.observed_resource_index.as_deref())),
+        &available(placement),
+        &state(shown).replace(placement.kind_text(), ""),
+        reason(shown),
+        &age(shown, now),
+    ]);
+    if output == Output::Wide {
+        let policy = placement
+            .spec
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.placement_type);
+        row.push(format!("{:?}", policy.unwrap_or(PlacementType::PickAll)));
+        row.push(format!(
+            "{:?}",
+            rollout_type(placement.spec.strategy.as_ref())
+        ));
+        row.extend(shown.map(|condition| line(&condition.message)));
+    }
+    row
+}
+
+/// For `--output name`.
+pub fn name(placement: &Placement) -> String {
+    fleet_name(placement.kind_text(), &ObjectKey::of(placement).name)
+}
+
+/// The objects that the placement selects.
+pub fn resources(placement: &Placement) -> String {
+    let mut rows = vec![cells(["KIND", "NAMESPACE", "NAME"])];
+    rows.extend(selected_before(placement).iter().map(|object| {
+        cells([
+            &object.kind,
+            object.namespace.as_deref().unwrap_or("-"),
+            &line(&object.name),
+        ])
+    }));
     table(&rows)
 }
 
@@ -189,7 +230,7 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
         let deleting = conditions
             .iter()
             .find(|condition| condition.type_ == placement_deleting(Scope::of(placement)));
-        return deleting.or_else(|| conditions.last());
+        return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
     }
     let scope = Scope::of(placement);
     summary_condition(
@@ -342,8 +383,11 @@ PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AG
 web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m
 new         -       0/0         Pending                -                      -
 ";
-        assert_eq!(of_placements(&list, now()), expected);
-        assert_eq!(of_placements(&[], now()), "there are no placements\n");
+        assert_eq!(of_placements(&list, Output::Table, now()), expected);
+        assert_eq!(
+            of_placements(&[], Output::Table, now()),
+            "there are no placements\n"
+        );
     }
 
     #[test]

@@ -9,7 +9,6 @@ use windlass_api::{Condition, Time};
 
 use super::clock::{Clocks, Running};
 use super::placement::{cluster_summary_condition, counts, entries, of_placement};
-use crate::cli::Failure;
 
 /// A placement.
 #[derive(Serialize)]
@@ -118,11 +117,6 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
     }
 }
 
-/// Text with a line per field.
-pub fn pretty(view: &impl Serialize) -> Result<String, Failure> {
-    Ok(serde_json::to_string_pretty(view)? + "\n")
-}
-
 /// Whether a placement's latest index is available, or reported on, on every cluster, and that is reported of
 /// the placement as it is now.
 pub fn is_complete(placement: &Placement) -> bool {
@@ -165,7 +159,8 @@ mod tests {
         };
         let clocks = Clocks::from([("east".to_owned(), running)]);
         let stated: Value =
-            serde_json::from_str(&pretty(&of(&rolling(), Some(&clocks))).unwrap()).unwrap();
+            serde_json::from_str(&serde_json::to_string(&of(&rolling(), Some(&clocks))).unwrap())
+                .unwrap();
         for (pointer, expected) in [
             ("/placement", json!("web")),
             ("/index", json!("3")),

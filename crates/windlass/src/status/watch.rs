@@ -17,7 +17,8 @@ use super::placement::{
 use super::{text, view};
 use crate::cli::Failure;
 use crate::follow::{self, Progress};
-use crate::screen::{Output, Reader, Screen, Shown};
+use crate::output::Output;
+use crate::screen::{Reader, Screen, Shown};
 use crate::table::line;
 
 /// A placement that is complete may be so because the hub has yet to see a change that was just made: it
@@ -151,6 +152,10 @@ impl Shown for Placement {
 
     fn line(&self) -> String {
         progress(self)
+    }
+
+    fn name(&self) -> String {
+        super::placement::name(self)
     }
 
     fn json(&self) -> Result<String, Failure> {

@@ -1,0 +1,262 @@
+//! Summarizes a placement's status in the conditions that kstatus reads. The first matching row applies:
+//!
+//! | situation | Ready | also True |
+//! |---|---|---|
+//! | the status is about an older generation | False | Reconciling |
+//! | the selectors are invalid | False | Stalled |
+//! | a cluster has timed out on the version that the status describes | False | Stalled |
+//! | a condition from Scheduled to Available (or DiffReported) is not True | False | Reconciling |
+//! | all of them are True, or no cluster is selected | True | |
+
+use jiff::Timestamp;
+use windlass_api::Condition;
+use windlass_api::conditions::{BindingReason, Reason, Status};
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::text;
+use windlass_status::{NewCondition, conditions};
+
+use crate::aggregate::position;
+
+/// The reason of a cluster's condition after `spec.strategy.timeout`.
+const TIMEOUT: &str = BindingReason::Timeout.as_str();
+/// Bytes of a message. The condition that it comes from has the full text.
+const MESSAGE_LIMIT: usize = 256;
+
+/// Which of kstatus's conditions is True.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// The latest version is available on every selected cluster.
+    Ready,
+    /// It may become ready by waiting.
+    Reconciling,
+    /// Somebody must act.
+    Stalled,
+}
+
+impl State {
+    /// All states.
+    pub const ALL: [Self; 3] = [Self::Ready, Self::Reconciling, Self::Stalled];
+
+    /// The type of its condition.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Ready => "Ready",
+            Self::Reconciling => "Reconciling",
+            Self::Stalled => "Stalled",
+        }
+    }
+}
+
+/// Whether a placement is ready, and why.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Readiness {
+    /// The result.
+    pub state: State,
+    /// The reason of its conditions.
+    pub reason: String,
+    /// Their message.
+    pub message: String,
+}
+
+impl Readiness {
+    /// Shortens a long message.
+    #[must_use]
+    pub fn new(state: State, reason: &str, message: &str) -> Self {
+        let start = text::start(message, MESSAGE_LIMIT);
+        let rest = if start.len() < message.len() {
+            "..."
+        } else {
+            ""
+        };
+        Self {
+            state,
+            reason: reason.to_owned(),
+            message: format!("{start}{rest}"),
+        }
+    }
+
+    /// Applies the table above. It reads only the conditions that every status form has.
+    #[must_use]
+    pub fn of(placement: &Placement, status: &PlacementStatus) -> Self {
+        let scope = Scope::of(placement);
+        let all = status.conditions.iter().flatten();
+        let chain = all.filter(|c| position(scope, &c.type_).is_some());
+        let is_current = |c: &&Condition| c.observed_generation >= placement.metadata.generation;
+        let is_true = |c: &Condition| conditions::status(c) == Status::True;
+        let open = chain.clone().find(|c| !is_true(c) || !is_current(c));
+        let Some(decisive) = open
+            .or_else(|| chain.clone().next_back())
+            .filter(is_current)
+        else {
+            let message = "The hub has not processed the current generation yet";
+            return Self::new(
+                State::Reconciling,
+                Reason::SchedulePending.as_str(),
+                message,
+            );
+        };
+        let with = |state| Self::new(state, &decisive.reason, &decisive.message);
+        if is_true(decisive) {
+            with(State::Ready)
+        } else if decisive.reason == Reason::InvalidResourceSelectors.as_str() {
+            with(State::Stalled)
+        } else {
+            timed_out(status).unwrap_or_else(|| with(State::Reconciling))
+        }
+    }
+
+    /// Sets the conditions and the observed generation.
+    pub fn report(&self, placement: &Placement, status: &mut PlacementStatus, now: Timestamp) {
+        let previous = status.conditions.as_deref().unwrap_or_default();
+        let shown = State::ALL
+            .into_iter()
+            .filter(|state| [State::Ready, self.state].contains(state));
+        let condition = |state: State| NewCondition {
+            type_: state.as_str(),
+            status: if state == self.state {
+                Status::True
+            } else {
+                Status::False
+            },
+            reason: &self.reason,
+            message: self.message.clone(),
+            observed_generation: placement.metadata.generation,
+        };
+        let new: Vec<Condition> = shown
+            .map(|state| condition(state).build(previous, now))
+            .collect();
+        clear(status);
+        status.observed_generation = placement.metadata.generation;
+        // A fixed position, because another order would count as a change and cause a write.
+        let list = status.conditions.get_or_insert_default();
+        let chain = list
+            .iter()
+            .take_while(|c| position(Scope::of(placement), &c.type_).is_some());
+        let at = chain.count();
+        list.splice(at..at, new);
+    }
+}
+
+/// Whether a condition is one that [`Readiness::report`] sets.
+#[must_use]
+pub fn is_summary(condition: &Condition) -> bool {
+    State::ALL
+        .iter()
+        .any(|state| state.as_str() == condition.type_)
+}
+
+/// Removes everything that [`Readiness::report`] sets.
+pub fn clear(status: &mut PlacementStatus) {
+    status.observed_generation = None;
+    if let Some(list) = &mut status.conditions {
+        list.retain(|condition| !is_summary(condition));
+    }
+}
+
+/// A timeout of an older version doesn't count, because the new version may fix it.
+fn timed_out(status: &PlacementStatus) -> Option<Readiness> {
+    let entries = status.placement_statuses.iter().flatten();
+    let mut current =
+        entries.filter(|entry| entry.observed_resource_index == status.observed_resource_index);
+    current.find_map(|entry| {
+        let late = entry
+            .conditions
+            .iter()
+            .flatten()
+            .find(|c| c.reason == TIMEOUT)?;
+        let message = format!("Cluster {}: {}", entry.cluster_name.as_ref()?, late.message);
+        Some(Readiness::new(State::Stalled, TIMEOUT, &message))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use windlass_status::kstatus::{
+        self,
+        Status::{Current, Failed, InProgress},
+    };
+
+    use super::*;
+
+    /// Conditions from words such as `Scheduled=True/Reason/GENERATION`.
+    fn list(prefix: &str, words: &str) -> Vec<Value> {
+        let condition = |word: &str| {
+            let parts: Vec<&str> = word.split(['=', '/']).collect();
+            json!({"type": format!("{prefix}{}", parts[0]), "status": parts[1], "reason": parts[2], "message": "",
+                "observedGeneration": parts[3].parse::<i64>().unwrap(), "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        };
+        words.split_whitespace().map(condition).collect()
+    }
+
+    #[test]
+    fn kstatus_reads_the_state_of_generation_2_and_index_5() {
+        let failing = "Scheduled=True/A/2 Available=False/B/2";
+        for (conditions, timed_out_on, expected, reason) in [
+            ("", None, InProgress, "SchedulePending"),
+            (
+                "Scheduled=True/A/1 Available=True/B/1",
+                None,
+                InProgress,
+                "SchedulePending",
+            ),
+            (
+                "Scheduled=True/A/2 Available=True/B/1",
+                None,
+                InProgress,
+                "SchedulePending",
+            ),
+            (
+                "Scheduled=False/InvalidResourceSelectors/2 Available=True/B/1",
+                None,
+                Failed,
+                "InvalidResourceSelectors",
+            ),
+            (
+                "Scheduled=False/A/2 Available=True/B/2",
+                None,
+                InProgress,
+                "A",
+            ),
+            (failing, None, InProgress, "B"),
+            (failing, Some("4"), InProgress, "B"),
+            (failing, Some("5"), Failed, "Timeout"),
+            ("Scheduled=True/A/2", None, Current, "A"),
+            (
+                "Scheduled=True/A/2 DiffReported=True/B/2 StatusSynced=False/C/2",
+                None,
+                Current,
+                "B",
+            ),
+        ] {
+            let entries = timed_out_on.map(|index| {
+                json!([{"clusterName": "a", "observedResourceIndex": index, "conditions": list("", "Available=False/Timeout/2")}])
+            });
+            let status = json!({"observedResourceIndex": "5", "placementStatuses": entries,
+                "conditions": list("ClusterResourcePlacement", conditions)});
+            let original: PlacementStatus = serde_json::from_value(status).unwrap();
+            let mut placement = Placement::default();
+            placement.metadata.generation = Some(2);
+            let mut status = original.clone();
+            let readiness = Readiness::of(&placement, &status);
+            readiness.report(&placement, &mut status, Timestamp::UNIX_EPOCH);
+            let at = |generation: i64| {
+                let object = json!({"metadata": {"generation": generation}, "status": status});
+                kstatus::compute(&object, Timestamp::UNIX_EPOCH).status
+            };
+            assert_eq!(
+                (at(2), at(3), &*readiness.reason),
+                (expected, InProgress, reason),
+                "{conditions}"
+            );
+
+            let mut again = status.clone();
+            Readiness::of(&placement, &status).report(&placement, &mut again, Timestamp::MAX);
+            assert_eq!(again, status);
+            clear(&mut again);
+            assert_eq!(again, original);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! OpenTelemetry traces. One trace follows one change of a placement until its status reports the result.
+//!
+//! Reconciles don't call each other, so they find their trace by the placement's key. Without a tracer provider,
+//! spans don't record, and nothing is stored here.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dashmap::DashMap;
+use jiff::Timestamp;
+use opentelemetry::global::{self, BoxedSpan};
+use opentelemetry::trace::{Span, SpanBuilder, Status, TraceContextExt, Tracer};
+use opentelemetry::{Context, KeyValue};
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
+use windlass_cluster::clock::{self, Instant};
+
+/// A stuck rollout is retried forever, but its trace must not grow forever.
+const LONGEST: Duration = Duration::from_secs(3600);
+
+/// The open trace of each placement. Clones share them.
+#[derive(Clone, Default)]
+pub struct Traces(Arc<DashMap<ObjectKey, Trace>>);
+
+struct Trace {
+    root: Context,
+    /// The placement's generation and the snapshot's index.
+    version: (i64, u64),
+    began: Instant,
+}
+
+/// A span in a placement's trace. It ends when it is dropped.
+pub struct Step(Option<BoxedSpan>);
+
+impl Traces {
+    /// Starts the trace of a version, unless it has one.
+    pub fn begin(&self, placement: &Placement, index: u64, since: Timestamp) {
+        let key = ObjectKey::of(placement);
+        let version = (placement.metadata.generation.unwrap_or_default(), index);
+        if self.0.get(&key).is_some_and(|open| open.version == version) {
+            return;
+        }
+        self.end(&key, "Superseded");
+        let mut span = start("rollout", since, &Context::new());
+        if span.is_recording() {
+            span.set_attributes([
+                KeyValue::new("windlass.placement", key.to_string()),
+                KeyValue::new("windlass.generation", version.0),
+                KeyValue::new("windlass.index", index.to_string()),
+            ]);
+            let root = Context::new().with_span(span);
+            self.0.insert(
+                key,
+                Trace {
+                    root,
+                    version,
+                    began: clock::monotonic(),
+                },
+            );
+        }
+    }
+
+    /// Starts a span if the placement has an open trace.
+    pub fn step(&self, placement: &ObjectKey, name: &'static str, since: Timestamp) -> Step {
+        let open = self
+            .0
+            .get(placement)
+            .map(|open| (open.root.clone(), open.began));
+        Step(open.and_then(|(root, began)| {
+            if clock::monotonic() - began < LONGEST {
+                return Some(start(name, since, &root));
+            }
+            self.end(placement, "Unfinished");
+            None
+        }))
+    }
+
+    /// Ends the trace if the status that was just written has a result.
+    pub fn reported(&self, placement: &ObjectKey, readiness: impl FnOnce() -> Readiness) {
+        let Some(root) = self.0.get(placement).map(|open| open.root.clone()) else {
+            return;
+        };
+        let readiness = readiness();
+        match readiness.state {
+            State::Reconciling => return,
+            State::Stalled => root.span().set_status(Status::error(readiness.reason)),
+            State::Ready => {}
+        }
+        self.end(placement, readiness.state.as_str());
+    }
+
+    /// Ends the placement's trace, if it has one.
+    pub fn end(&self, placement: &ObjectKey, outcome: &'static str) {
+        if let Some((_, open)) = self.0.remove(placement) {
+            open.root
+                .span()
+                .set_attribute(KeyValue::new("windlass.outcome", outcome));
+            open.root.span().end();
+        }
+    }
+}
+
+impl Step {
+    /// Names the cluster that the step is about.
+    pub fn on(mut self, cluster: &str) -> Self {
+        if let Some(span) = &mut self.0 {
+            span.set_attribute(KeyValue::new("windlass.cluster", cluster.to_owned()));
+        }
+        self
+    }
+
+    /// Ends the span with a result. It omits the error's text, because a server may quote the object in it.
+    pub fn finish<T>(self, result: Result<T, ApiError>) -> Result<T, ApiError> {
+        if let (Some(mut span), Err(_)) = (self.0, &result) {
+            span.set_status(Status::error("a request failed"));
+        }
+        result
+    }
+}
+
+fn start(name: &'static str, since: Timestamp, parent: &Context) -> BoxedSpan {
+    let span = SpanBuilder::from_name(name).with_start_time(since);
+    global::tracer("windlass").build_with_context(span, parent)
+}

@@ -1,0 +1,71 @@
+//! Whether the version on the hub runs everywhere. The other conditions may describe an earlier version.
+
+use std::sync::Arc;
+
+use windlass_aggregator::StatusForm;
+use windlass_aggregator::readiness::{Readiness, State, clear};
+use windlass_api::binding::BindingState;
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Binding;
+
+use super::bindings::behind;
+use super::picture::Picture;
+use crate::snapshots::LatestSnapshot;
+
+/// The reason if the API server refuses to store the selected resources.
+pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
+
+/// The readiness of a status that was computed from this picture.
+#[must_use]
+pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) -> Readiness {
+    let reported = Readiness::of(&picture.placement, status);
+    if picture.unselected.is_some() {
+        return reported;
+    }
+    if let Some(why) = &picture.refused {
+        return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
+    }
+    if reported.state == State::Reconciling {
+        return reported;
+    }
+    if picture.snapshot_waits {
+        let message = "The selected resources have changed; waiting for their snapshot";
+        return Readiness::new(State::Reconciling, "SnapshotPending", message);
+    }
+    if picture.is_external() && needs_run(picture, latest) {
+        let message = format!(
+            "Waiting for an update run to roll out index {} and the current overrides",
+            latest.index
+        );
+        return Readiness::new(State::Reconciling, "RolloutPending", &message);
+    }
+    reported
+}
+
+/// Whether a selected cluster lacks the latest snapshot or overrides.
+fn needs_run(picture: &Picture, latest: &LatestSnapshot) -> bool {
+    let is_selected = |binding: &&Arc<Binding>| {
+        binding.metadata.deletion_timestamp.is_none()
+            && binding.spec.state != BindingState::Unscheduled
+    };
+    let selected: Vec<_> = picture
+        .bindings
+        .iter()
+        .filter(is_selected)
+        .cloned()
+        .collect();
+    selected
+        .iter()
+        .any(|binding| binding.spec.resource_snapshot_name != latest.name)
+        || !behind(&selected, latest, &picture.overrides, None).is_empty()
+}
+
+/// Adds the readiness to a status, unless the status must look like KubeFleet's.
+pub(super) fn report(picture: &Picture, latest: &LatestSnapshot, status: &mut PlacementStatus) {
+    match picture.status_form {
+        StatusForm::KubeFleet => clear(status),
+        StatusForm::Observed(_) => {
+            of(picture, latest, status).report(&picture.placement, status, picture.now);
+        }
+    }
+}

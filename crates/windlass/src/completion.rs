@@ -1,0 +1,226 @@
+//! `windlass completion`. The script calls the program again for each Tab, so it can complete names from the hub.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::time::Duration;
+
+use clap::{Arg, Command};
+use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
+use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{ApiResource, DynamicObject};
+use kube::{Api, ResourceExt};
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
+use windlass_cluster::clock;
+
+use crate::cli::{self, Failure};
+use crate::{connection, members};
+
+/// The script sets this variable to the name of its shell.
+const VARIABLE: &str = "WINDLASS_COMPLETE";
+/// kubectl runs a program of this name to complete the arguments of the plugin.
+const FOR_KUBECTL: &str = "kubectl_complete-windlass";
+/// How long a Tab can block the shell.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+#[derive(clap::Args)]
+#[command(after_help = "Add one of these lines to your shell's startup file:
+  source <(windlass completion bash)
+  source <(windlass completion zsh)
+  windlass completion fish | source")]
+pub struct Args {
+    /// Your shell.
+    shell: Shell,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Shell {
+    Bash,
+    Zsh,
+    Fish,
+}
+
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let shell: &dyn EnvCompleter = match args.shell {
+        Shell::Bash => &Bash,
+        Shell::Zsh => &Zsh,
+        Shell::Fish => &Fish,
+    };
+    let (mut script, program) = (Vec::new(), cli::program());
+    shell.write_registration(VARIABLE, &program, &program, &program, &mut script)?;
+    cli::print(&String::from_utf8(script)?)
+}
+
+/// If a shell or kubectl asks for candidates, prints them and exits.
+pub fn answer(command: fn() -> Command) {
+    CompleteEnv::with_factory(|| with_names(command()))
+        .var(VARIABLE)
+        .complete();
+    if cli::program() == FOR_KUBECTL {
+        let words: Vec<OsString> = std::env::args_os().collect();
+        let (last, here) = (words.len() - 1, std::env::current_dir().ok());
+        let found = clap_complete::engine::complete(
+            &mut with_names(command()),
+            words,
+            last,
+            here.as_deref(),
+        );
+        for candidate in found.unwrap_or_default() {
+            cli::print_line(&candidate.get_value().to_string_lossy());
+        }
+        // This directive tells kubectl not to add file names.
+        cli::print_line(":4");
+        std::process::exit(0);
+    }
+}
+
+/// What an argument names.
+#[derive(Clone, Copy)]
+enum Names {
+    Placements,
+    Clusters,
+    Runs,
+    Strategies,
+    Namespaces,
+    Contexts,
+}
+
+fn with_names(command: Command) -> Command {
+    let name = command.get_name().to_owned();
+    let complete = |arg: Arg| {
+        let names = match (name.as_str(), arg.get_id().as_str()) {
+            (_, "placement" | "what") => Names::Placements,
+            (_, "cluster") | ("drain" | "leave" | "migrate" | "uncordon", "name") => {
+                Names::Clusters
+            }
+            (_, "run") => Names::Runs,
+            (_, "strategy") => Names::Strategies,
+            (_, "namespace") => Names::Namespaces,
+            (_, "context" | "hub_context" | "member_context") => Names::Contexts,
+            _ => return arg,
+        };
+        // An error message would garble the prompt, so a failure means no candidates.
+        arg.add(ArgValueCandidates::new(move || {
+            names
+                .read()
+                .unwrap_or_default()
+                .into_iter()
+                .map(CompletionCandidate::new)
+                .collect()
+        }))
+    };
+    command.mut_args(complete).mut_subcommands(with_names)
+}
+
+impl Names {
+    /// Reads the names from the hub that the command line has chosen so far.
+    fn read(self) -> Result<Vec<String>, Failure> {
+        let words: Vec<String> = std::env::args_os()
+            .map(|word| word.to_string_lossy().into_owned())
+            .collect();
+        let setting = |flags: &[&str], variables: &[&str]| {
+            value_of(&words, flags)
+                .or_else(|| variables.iter().find_map(|name| std::env::var(name).ok()))
+        };
+        let path = setting(
+            &["--kubeconfig", "--hub-kubeconfig"],
+            &["WINDLASS_KUBECONFIG", "WINDLASS_HUB_KUBECONFIG"],
+        );
+        // The shell has not expanded the words yet.
+        let path = path.map(
+            |path| match (path.strip_prefix("~/"), std::env::home_dir()) {
+                (Some(rest), Some(home)) => home.join(rest),
+                _ => Path::new(&path).to_owned(),
+            },
+        );
+        let files = connection::files(path.as_deref(), None);
+        let namespace = setting(&["--namespace", "-n"], &["WINDLASS_NAMESPACE"])
+            .filter(|name| !name.is_empty());
+        let scope = Scope::of_namespace(namespace.as_deref());
+        let (kind, namespace) = match self {
+            Self::Contexts => {
+                return Ok(files
+                    .read()?
+                    .contexts
+                    .into_iter()
+                    .map(|context| context.name)
+                    .collect());
+            }
+            Self::Placements => (ApiResource::erase::<Placement>(&scope), namespace),
+            Self::Runs => (ApiResource::erase::<UpdateRun>(&scope), namespace),
+            Self::Strategies => (ApiResource::erase::<UpdateStrategy>(&scope), namespace),
+            Self::Clusters => (ApiResource::erase::<MemberCluster>(&()), None),
+            Self::Namespaces => (ApiResource::erase::<Namespace>(&()), None),
+        };
+        let config = files
+            .with_context(setting(&["--context", "--hub-context"], &[]).as_deref())
+            .read()?;
+        let list = async move {
+            let client = cli::client(config).await?;
+            let api: Api<DynamicObject> = match namespace {
+                Some(namespace) => Api::namespaced_with(client, &namespace, &kind),
+                None => Api::all_with(client, &kind),
+            };
+            Ok(members::list_metadata(&api)
+                .await?
+                .iter()
+                .map(ResourceExt::name_any)
+                .collect())
+        };
+        // The list runs in a task of its own, because a credential plugin can block its thread.
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(2)
+            .enable_all()
+            .build()?;
+        let names = runtime.block_on(async {
+            tokio::time::timeout(TIMEOUT, clock::spawn("completion", list)).await
+        });
+        runtime.shutdown_background();
+        names??
+    }
+}
+
+/// The value of a flag in an unfinished command line.
+fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
+    // Bash splits words at these characters. The contexts of EKS and AKS contain them.
+    let mut line = words.join("\n");
+    for separator in ["=", ":", "@"] {
+        line = line.replace(&format!("\n{separator}\n"), separator);
+    }
+    let mut words = line.lines();
+    while let Some(word) = words.next() {
+        let (flag, value) = word
+            .split_once('=')
+            .map_or((word, None), |(flag, value)| (flag, Some(value)));
+        if flags.contains(&flag) {
+            return Some(
+                value
+                    .or_else(|| words.next())?
+                    .trim_matches(['"', '\''])
+                    .to_owned(),
+            );
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_flag_is_found_however_the_shell_splits_it() {
+        for (line, expected) in [
+            ("status --context hub w", Some("hub")),
+            ("status --context='hub' w", Some("hub")),
+            ("status --context = arn : aws : eks w", Some("arn:aws:eks")),
+            ("status --member-context a --context", None),
+        ] {
+            let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            assert_eq!(
+                super::value_of(&words, &["--context"]).as_deref(),
+                expected,
+                "{line}"
+            );
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The flags that choose clusters: kubeconfig files and their contexts.
+
+use std::path::{Path, PathBuf};
+
+use clap::builder::NonEmptyStringValueParser;
+use windlass_cluster::kubeconfig::Files;
+
+use crate::cli::{Exit, Failure};
+
+/// The hub, in commands about placements.
+#[derive(Clone, Default, clap::Args)]
+pub struct Connection {
+    /// Kubeconfig file. Default: the one that kubectl uses.
+    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
+    kubeconfig: Option<PathBuf>,
+    /// Context of the kubeconfig. Default: its current context.
+    #[arg(long, alias = "hub-context")]
+    context: Option<String>,
+}
+
+impl Connection {
+    pub fn files(&self) -> Files {
+        files(self.kubeconfig.as_deref(), self.context.as_deref())
+    }
+
+    /// The same flags, for a command that the output suggests.
+    pub fn flags(&self) -> String {
+        let file = self
+            .kubeconfig
+            .iter()
+            .map(|path| format!(" --kubeconfig {}", path.display()));
+        let context = self.context.iter().map(|name| format!(" --context {name}"));
+        file.chain(context).collect()
+    }
+}
+
+/// The hub, in commands about member clusters.
+#[derive(clap::Args)]
+pub struct HubConnection {
+    /// Kubeconfig of the hub. Default: the one that kubectl uses.
+    #[arg(long, visible_alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
+    hub_kubeconfig: Option<PathBuf>,
+    /// Context of the hub. Default: the current context.
+    #[arg(long, visible_alias = "context")]
+    hub_context: Option<String>,
+}
+
+impl HubConnection {
+    pub fn files(&self) -> Files {
+        // Otherwise, `status` and `leave` could talk to different hubs in the same shell.
+        let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
+        files(
+            self.hub_kubeconfig.clone().or_else(shared).as_deref(),
+            self.hub_context.as_deref(),
+        )
+    }
+}
+
+/// A member that gives the hub credentials.
+#[derive(clap::Args)]
+pub struct MemberConnection {
+    /// Kubeconfig of the member, with administrator rights. Its credentials are not stored.
+    #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG")]
+    member_kubeconfig: Option<PathBuf>,
+    /// Context of the member. Without --member-kubeconfig, it comes from the hub's kubeconfig or from kubectl's.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    member_context: Option<String>,
+}
+
+impl MemberConnection {
+    /// There is no default, because the current context is usually the hub.
+    pub fn files(&self, hub: &Files) -> Result<Files, Failure> {
+        let chosen = member(
+            hub,
+            self.member_kubeconfig.as_deref(),
+            self.member_context.as_deref(),
+        );
+        let files = chosen.ok_or_else(|| {
+            Exit::usage("choose the member with --member-context or --member-kubeconfig")
+        })?;
+        // Report a mistyped name before anything changes.
+        files.read()?;
+        Ok(files)
+    }
+}
+
+/// A file, or kubectl's files, with a context.
+pub fn files(path: Option<&Path>, context: Option<&str>) -> Files {
+    path.map_or_else(Files::kubectls, Files::from)
+        .with_context(context)
+}
+
+/// The kubeconfig of a member; none if neither flag is set.
+pub fn member(hub: &Files, path: Option<&Path>, context: Option<&str>) -> Option<Files> {
+    if path.is_some() {
+        return Some(files(path, context));
+    }
+    let shared = hub
+        .clone()
+        .with_context(Some(context.filter(|name| !name.is_empty())?));
+    Some(if shared.read().is_ok() {
+        shared
+    } else {
+        files(None, context)
+    })
+}

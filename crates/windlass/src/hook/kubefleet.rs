@@ -1,0 +1,182 @@
+//! Stops KubeFleet's hub, and starts it again.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::admissionregistration::v1::{
+    MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
+};
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::ResourceExt;
+use kube::api::ApiResource;
+use kube::core::Selector;
+use windlass_api::names::HUB_NAMESPACE;
+use windlass_cluster::{ApiError, Propagation, Writer};
+
+use super::wait_for_end_of_pods;
+use crate::cli::{self, Failure, api_failure, print_line};
+
+/// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
+const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
+const WORKLOAD_FLAG: &str = "enable-workload";
+/// These flags change what placements select. With other values, Windlass would add or delete objects on members.
+const SELECTION_FLAGS: [&str; 4] = [
+    "allowed-propagating-apis",
+    "skipped-propagating-apis",
+    "skipped-propagating-namespaces",
+    WORKLOAD_FLAG,
+];
+
+pub async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
+    let found = hub.get(Some(HUB_NAMESPACE), name).await;
+    found.map_err(|error| api_failure(&format!("reading Deployment {name}"), &error))
+}
+
+/// `flags` are those of the hub that takes over.
+pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
+    let spec = read(hub, name).await?.and_then(|deployment| deployment.spec).ok_or_else(|| {
+        format!("there is no Deployment {HUB_NAMESPACE}/{name}; set the chart's value kubefleet.deployment")
+    })?;
+    let containers = spec
+        .template
+        .spec
+        .unwrap_or_default()
+        .containers
+        .into_iter();
+    let theirs: Vec<String> = containers
+        .flat_map(|c| c.command.into_iter().chain(c.args).flatten())
+        .collect();
+    check_flags(&theirs, flags)?;
+    edit(hub, name, |deployment| {
+        let replicas = deployment
+            .spec
+            .get_or_insert_default()
+            .replicas
+            .replace(0)
+            .unwrap_or(1);
+        // After an interruption, the annotation already has the right number.
+        if replicas > 0 {
+            cli::annotate(deployment, REPLICAS, &replicas.to_string());
+        }
+        replicas > 0
+    })
+    .await?;
+    // A webhook without its server rejects requests, which may include the deletion of these Pods. A hub that is
+    // just starting creates its webhooks again, so delete them before and after.
+    delete_webhooks(hub).await?;
+    wait_for_end_of_pods(hub, &Selector::try_from(spec.selector)?.to_string()).await?;
+    delete_webhooks(hub).await?;
+    print_line(&format!(
+        "stopped Deployment {name}, and deleted its webhooks"
+    ));
+    Ok(())
+}
+
+/// KubeFleet's hub creates its webhooks when it starts.
+pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
+    edit(hub, name, |deployment| {
+        let before = deployment.annotations_mut().remove(REPLICAS);
+        let replicas = &mut deployment.spec.get_or_insert_default().replicas;
+        if *replicas == Some(0) {
+            *replicas = Some(before.and_then(|number| number.parse().ok()).unwrap_or(1));
+        }
+        true
+    })
+    .await?;
+    print_line(&format!("started Deployment {name}"));
+    Ok(())
+}
+
+async fn edit(
+    hub: &Writer,
+    name: &str,
+    change: impl Fn(&mut Deployment) -> bool,
+) -> Result<(), Failure> {
+    let changed = cli::change(hub, Some(HUB_NAMESPACE), name, change).await;
+    changed
+        .map(drop)
+        .map_err(|error| api_failure(&format!("scaling Deployment {name}"), &error))
+}
+
+async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
+    let validating = ApiResource::erase::<ValidatingWebhookConfiguration>(&());
+    let mutating = ApiResource::erase::<MutatingWebhookConfiguration>(&());
+    for (kind, purpose) in [
+        (&validating, "validating"),
+        (&validating, "guard-rail"),
+        (&mutating, "mutating"),
+    ] {
+        let name = format!("fleet-{purpose}-webhook-configuration");
+        match hub
+            .delete_dyn(kind, None, &name, None, Propagation::Background)
+            .await
+        {
+            Ok(()) | Err(ApiError::NotFound(_)) => {}
+            Err(error) => return Err(api_failure(&format!("deleting {name}"), &error)),
+        }
+    }
+    Ok(())
+}
+
+fn check_flags(theirs: &[String], ours: &[String]) -> Result<(), String> {
+    for flag in SELECTION_FLAGS {
+        let (expected, given) = (value(theirs, flag), value(ours, flag));
+        if expected.split(';').collect::<BTreeSet<_>>() != given.split(';').collect() {
+            return Err(format!(
+                "KubeFleet's hub has --{flag}={expected:?}, but Windlass would have {given:?} and place other \
+                 objects; set the chart's value flags.{flag}. Nothing was changed"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The value of a flag as Go reads it: with one or two dashes, and the last one counts.
+fn value(args: &[String], flag: &str) -> String {
+    let found = args.iter().enumerate().rev().find_map(|(at, arg)| {
+        let arg = arg.strip_prefix('-')?.trim_start_matches('-');
+        match arg
+            .replace("enable-custom-workload", WORKLOAD_FLAG)
+            .strip_prefix(flag)?
+        {
+            "" if flag == WORKLOAD_FLAG => Some("true".to_owned()),
+            "" => args.get(at + 1).cloned(),
+            rest => rest.strip_prefix('=').map(str::to_owned),
+        }
+    });
+    let found = found.unwrap_or_default();
+    if flag == WORKLOAD_FLAG {
+        (cli::yes(&found) == Ok(true)).to_string()
+    } else {
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn both_hubs_must_select_the_same_objects() {
+        for (theirs, ours, is_accepted) in [
+            ("--enable-workload=false --v=5 -add_dir_header", "", true),
+            ("--enable-workload=true", "", false),
+            ("-enable-workload --v=5", "--enable-workload=true", true),
+            ("", "--allowed-propagating-apis=apps", false),
+            (
+                "--skipped-propagating-apis a;b",
+                "--skipped-propagating-apis=b;a",
+                true,
+            ),
+            (
+                "--skipped-propagating-namespaces=a",
+                "--skipped-propagating-namespaces=b",
+                false,
+            ),
+        ] {
+            let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
+            assert_eq!(
+                super::check_flags(&words(theirs), &words(ours)).is_ok(),
+                is_accepted,
+                "{theirs}"
+            );
+        }
+    }
+}

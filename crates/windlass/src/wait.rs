@@ -1,0 +1,204 @@
+//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster.
+//!
+//! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
+//! placement's generation hasn't changed. So the command also reads the objects, and runs the hub's planner on them.
+
+use std::time::Duration;
+
+use kube::Client;
+use tokio::sync::watch;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::{ApiError, clock};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::{self, HubState, Proposal};
+use windlass_plan::placement::{plan, readiness};
+use windlass_status::conditions;
+
+use crate::cli::{self, Exit, Failure, api_failure};
+use crate::connection::Connection;
+use crate::placeable::Placeable;
+use crate::table::line;
+use crate::{follow, status};
+
+const TIMED_OUT: u8 = 3;
+const STALLED: u8 = 4;
+/// How long the first answer may take.
+const FIRST: Duration = Duration::from_secs(30);
+/// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
+/// comparison is repeated, after a delay that doubles from the first value to the second.
+const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
+#[derive(clap::Args)]
+#[command(after_help = "Example:
+  kubectl apply -f app.yaml && windlass wait web --timeout 10m
+
+Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
+pub struct Args {
+    /// The placements: NAME, crp/NAME or rp/NAME.
+    #[arg(required = true)]
+    placement: Vec<String>,
+    /// Namespace of ResourcePlacements.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// How long to wait in total: 60, 60s, 5m or 1h.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = cli::seconds)]
+    timeout: Duration,
+    /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
+    #[arg(long)]
+    status_only: bool,
+    #[command(flatten)]
+    connection: Connection,
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    placeable: Placeable,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let namespace = args.namespace.as_deref().unwrap_or_default();
+    let keys = args
+        .placement
+        .iter()
+        .map(|what| status::placement_key(what, namespace));
+    let keys = keys.collect::<Result<Vec<_>, _>>()?;
+    let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
+    let hub = cli::client(args.connection.files().read()?).await?;
+    let until = clock::monotonic() + args.timeout;
+    for key in keys {
+        let mut last = waiting("The API server has not answered");
+        let waited =
+            tokio::time::timeout_at(until, until_settled(&hub, &key, filter.as_ref(), &mut last))
+                .await;
+        waited.unwrap_or(Ok(()))?;
+        let (name, why) = (status::text(&key), line(&last.message));
+        let (code, problem) = match last.state {
+            State::Ready => {
+                cli::print_line(&format!("{name} is ready: {why}"));
+                continue;
+            }
+            State::Stalled => (STALLED, "is stalled".to_owned()),
+            State::Reconciling => (
+                TIMED_OUT,
+                format!("is not ready after {} s", args.timeout.as_secs()),
+            ),
+        };
+        return Err(Exit {
+            code,
+            cause: Some(format!("{name} {problem}: {why}").into()),
+        }
+        .into());
+    }
+    Ok(())
+}
+
+/// Updates `last` until it is Ready or Stalled. Without a filter, it reads only the status.
+async fn until_settled(
+    hub: &Client,
+    key: &ObjectKey,
+    filter: Option<&ApiFilter>,
+    last: &mut Readiness,
+) -> Result<(), Failure> {
+    let (notifier, mut changes) = watch::channel(());
+    let cache = follow::one(
+        "placement",
+        api_in::<Placement>(hub.clone(), &key.namespace),
+        &key.name,
+        move |_| {
+            notifier.send_replace(());
+        },
+    );
+    follow::first_answer(
+        &cache,
+        "watching the placement",
+        clock::monotonic() + FIRST,
+        None,
+    )
+    .await?;
+    let mut delay = RECHECK.0;
+    loop {
+        changes.mark_unchanged();
+        let placement = cache
+            .get(key)
+            .filter(|placement| placement.metadata.deletion_timestamp.is_none());
+        let placement = placement
+            .ok_or_else(|| format!("{} does not exist, or is being deleted", status::text(key)))?;
+        let (mut found, mut pause) = (reported(&placement), Duration::MAX);
+        if let Some(filter) = filter.filter(|_| found.state != State::Reconciling) {
+            found = confirmed(hub, &placement, filter, found).await?;
+            (pause, delay) = (delay, (delay * 2).min(RECHECK.1));
+        }
+        *last = found;
+        if last.state != State::Reconciling {
+            cache.stop();
+            return Ok(());
+        }
+        drop(tokio::time::timeout(pause, changes.changed()).await);
+    }
+}
+
+/// What the status says. With `--status-form=kubefleet`, it has no summary.
+fn reported(placement: &Placement) -> Readiness {
+    let status = placement.status.clone().unwrap_or_default();
+    let list = status.conditions.as_deref().unwrap_or_default();
+    let summary = State::ALL.into_iter().find_map(|state| {
+        let found = conditions::find(list, state.as_str())?;
+        let holds = conditions::is_true(list, state.as_str())
+            && status.observed_generation == placement.metadata.generation;
+        holds.then(|| Readiness::new(state, &found.reason, &found.message))
+    });
+    summary.unwrap_or_else(|| Readiness::of(placement, &status))
+}
+
+/// Checks a reported result against the objects on the hub.
+async fn confirmed(
+    hub: &Client,
+    placement: &Placement,
+    filter: &ApiFilter,
+    reported: Readiness,
+) -> Result<Readiness, Failure> {
+    let proposal = Proposal {
+        placement: placement.clone(),
+        exists: true,
+        filter: filter.clone(),
+    };
+    match preview::read(hub, proposal).await {
+        Ok(state) => Ok(compared(&state, reported)),
+        Err(error) if error.is_outage() => Ok(waiting(error.message())),
+        Err(ApiError::Rejected(why)) => {
+            Err(format!("{why}; to read only the placement, use --status-only").into())
+        }
+        Err(error) => Err(api_failure("reading the hub", &error)),
+    }
+}
+
+fn compared(state: &HubState, reported: Readiness) -> Readiness {
+    let plan = plan::plan(&state.picture);
+    let is_new = plan
+        .snapshots
+        .as_ref()
+        .is_some_and(|snapshots| !snapshots.create.is_empty());
+    if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
+        return reported;
+    }
+    if is_new || !state.pending.is_empty() {
+        return waiting(
+            "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
+             command has the same flags for what can be placed",
+        );
+    }
+    let planned = readiness::of(
+        &state.picture,
+        &plan.latest,
+        &plan.status.unwrap_or_default(),
+    );
+    if planned.state == reported.state {
+        reported
+    } else {
+        waiting(&planned.message)
+    }
+}
+
+fn waiting(message: &str) -> Readiness {
+    Readiness::new(State::Reconciling, "Waiting", message)
+}

@@ -1,0 +1,624 @@
+# Generated from deploy/guard-rails by hack/chart. Do not edit.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: windlass-guard-rails-bypass
+rules:
+- apiGroups:
+  - windlass.dev
+  resources:
+  - guardrails
+  verbs:
+  - bypass
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: windlass-approvals
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - clusterapprovalrequests/status
+      - approvalrequests/status
+  validations:
+  - expression: 'variables.isNew ? variables.by in ['''', request.userInfo.username]
+      : variables.by == variables.byBefore || (variables.by == '''' && !variables.approved
+      && !variables.acceptedBefore)'
+    messageExpression: 'request.userInfo.username + '' may not set status.approvedBy:
+      an approval can name only the approver '' + ''(docs/deploy.md, who approved)'''
+    reason: Forbidden
+  - expression: variables.approved || variables.acceptedBefore || !variables.accepted
+    messageExpression: 'request.userInfo.username + '' may not set ApprovalAccepted
+      on a request that nobody has approved: '' + ''set the condition Approved (docs/roll-out-in-stages.md)'''
+    reason: Forbidden
+  - expression: variables.accepted || !variables.acceptedBefore
+    message: an approval that has been accepted can't be withdrawn (docs/deploy.md,
+      who approved)
+    reason: Forbidden
+  variables:
+  - expression: object.?status.?conditions.orValue([]).filter(c, c.status == 'True'
+      && c.?observedGeneration.orValue(object.metadata.generation) == object.metadata.generation).map(c,
+      c.type)
+    name: held
+  - expression: oldObject.?status.?conditions.orValue([]).filter(c, c.status == 'True'
+      && c.?observedGeneration.orValue(oldObject.metadata.generation) == oldObject.metadata.generation).map(c,
+      c.type)
+    name: heldBefore
+  - expression: '''Approved'' in variables.held'
+    name: approved
+  - expression: '''ApprovalAccepted'' in variables.held'
+    name: accepted
+  - expression: '''ApprovalAccepted'' in variables.heldBefore'
+    name: acceptedBefore
+  - expression: variables.approved && !('Approved' in variables.heldBefore) && !variables.acceptedBefore
+    name: isNew
+  - expression: object.?status.?approvedBy.orValue('')
+    name: by
+  - expression: oldObject.?status.?approvedBy.orValue('')
+    name: byBefore
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
+  name: windlass-crds
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: '(request.operation == ''DELETE'' ? oldObject : object).spec.group
+      in [''placement.kubernetes-fleet.io'', ''cluster.kubernetes-fleet.io'']'
+    name: of-the-fleet
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - apiextensions.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - customresourcedefinitions
+      - customresourcedefinitions/status
+  validations:
+  - expression: "false"
+    messageExpression: request.userInfo.username + ' may not ' + request.operation
+      + ' the CRDs of the fleet (docs/deploy.md, guard rails)'
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: credentials
+  name: windlass-credentials
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.namespace != 'fleet-system'
+    name: not-where-the-hub-keeps-them
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+      - key: windlass.dev/cluster
+        operator: Exists
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - secrets
+  validations:
+  - expression: request.operation == 'UPDATE' && oldObject.metadata.?labels[?'windlass.dev/cluster'].hasValue()
+    messageExpression: '''the label windlass.dev/cluster marks credentials of member
+      clusters, which belong in namespace '' + ''fleet-system only; the hub does not
+      read them in '' + request.namespace'
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
+  name: windlass-fleet-fields
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - clusterresourceplacements
+      - resourceplacements
+      - clusterresourcebindings
+      - resourcebindings
+    - apiGroups:
+      - cluster.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - memberclusters
+  validations:
+  - expression: request.operation == 'CREATE' || oldObject.metadata.?finalizers.orValue([]).all(f,
+      !f.startsWith('kubernetes-fleet.io/') || f in object.metadata.?finalizers.orValue([]))
+    messageExpression: 'request.userInfo.username + '' may not remove the finalizers
+      kubernetes-fleet.io/* of '' + request.resource.resource + '': only the hub does
+      (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+  - expression: '!variables.isBinding || ( object.spec.targetCluster == oldObject.spec.targetCluster
+      && object.spec.schedulingPolicySnapshotName == oldObject.spec.schedulingPolicySnapshotName
+      && object.spec.clusterDecision == oldObject.spec.clusterDecision && object.spec.?applyStrategy
+      == oldObject.spec.?applyStrategy && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+      && variables.labels[?''kubernetes-fleet.io/parent-CRP''] == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
+    messageExpression: 'request.userInfo.username + '' may change only the resource
+      snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
+      (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+  - expression: '!variables.isCluster || [''delivery'', ''purge'', ''force-leave'',
+      ''migrate-to''].map(name, ''windlass.dev/'' + name).all(key, variables.annotations[?key]
+      == variables.annotationsBefore[?key])'
+    messageExpression: 'request.userInfo.username + '' may not set the annotations
+      windlass.dev/delivery, windlass.dev/purge, '' + ''windlass.dev/force-leave and
+      windlass.dev/migrate-to of a '' + ''MemberCluster: join, leave and migrate do
+      (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+  - expression: '!variables.isCluster || request.operation == ''CREATE'' || object.spec.identity
+      == oldObject.spec.identity'
+    messageExpression: 'request.userInfo.username + '' may not change the identity
+      of a MemberCluster (spec.identity): join sets it '' + ''(docs/deploy.md, guard
+      rails)'''
+    reason: Forbidden
+  variables:
+  - expression: request.resource.resource.endsWith('bindings')
+    name: isBinding
+  - expression: request.resource.resource == 'memberclusters'
+    name: isCluster
+  - expression: object.metadata.?annotations.orValue({})
+    name: annotations
+  - expression: 'request.operation == ''CREATE'' ? {} : oldObject.metadata.?annotations.orValue({})'
+    name: annotationsBefore
+  - expression: object.metadata.?labels.orValue({})
+    name: labels
+  - expression: 'request.operation == ''CREATE'' ? {} : oldObject.metadata.?labels.orValue({})'
+    name: labelsBefore
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
+  name: windlass-fleet-objects
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - clusterresourcesnapshots
+      - clusterresourcesnapshots/status
+      - clusterschedulingpolicysnapshots
+      - clusterschedulingpolicysnapshots/status
+      - clusterresourceoverridesnapshots
+      - resourceoverridesnapshots
+      - resourcesnapshots
+      - resourcesnapshots/status
+      - schedulingpolicysnapshots
+      - schedulingpolicysnapshots/status
+      - clusterresourceplacementstatuses
+      - clusterapprovalrequests
+      - approvalrequests
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - DELETE
+      resources:
+      - clusterresourcebindings
+      - resourcebindings
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - clusterresourcebindings/status
+      - resourcebindings/status
+      - clusterresourceplacements/status
+      - resourceplacements/status
+      - clusterstagedupdateruns/status
+      - stagedupdateruns/status
+      - clusterresourceplacementevictions/status
+    - apiGroups:
+      - cluster.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - memberclusters/status
+    - apiGroups:
+      - addons.windlass.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - addoncharts
+    - apiGroups:
+      - addons.windlass.dev
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - addonrepositories/status
+      - addons/status
+  validations:
+  - expression: "false"
+    messageExpression: 'request.userInfo.username + '' may not '' + request.operation
+      + '' '' + request.resource.resource + (has(request.subResource) && request.subResource
+      != '''' ? ''/'' + request.subResource : '''') + '': only the hub does (docs/deploy.md,
+      guard rails)'''
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: hub
+  name: windlass-hub-itself
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fleet-system:windlass'
+    name: by-the-hub
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - namespaces
+    - apiGroups:
+      - rbac.authorization.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - roles
+      - rolebindings
+  validations:
+  - expression: variables.place.startsWith('fleet-member-')
+    messageExpression: '''the hub may not '' + request.operation + '' '' + request.resource.resource
+      + '' of '' + variables.place + '': it manages only member namespaces, fleet-member-*
+      (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+  variables:
+  - expression: 'request.resource.resource == ''namespaces'' ? (request.operation
+      == ''DELETE'' ? oldObject : object).metadata.name : request.?namespace.orValue('''')'
+    name: place
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
+  name: windlass-namespace-contents
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.namespace == 'fleet-system' || request.namespace.startsWith('fleet-member-')
+    name: in-a-namespace-of-the-fleet
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    excludeResourceRules:
+    - apiGroups:
+      - ""
+      - events.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - '*'
+      resources:
+      - events
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - pods/status
+    - apiGroups:
+      - authorization.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      resources:
+      - localsubjectaccessreviews
+    resourceRules:
+    - apiGroups:
+      - '*'
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - '*/*'
+      scope: Namespaced
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CONNECT
+      resources:
+      - pods/exec
+      - pods/attach
+  validations:
+  - expression: "false"
+    messageExpression: 'request.userInfo.username + '' may not '' + request.operation
+      + '' '' + request.resource.resource + '' in namespace '' + request.namespace
+      + '': it belongs to the fleet (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
+  name: windlass-namespaces
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: '(request.operation == ''DELETE'' ? oldObject : object).metadata.name.startsWith(''fleet-'')
+      || (request.operation != ''DELETE'' && object.metadata.?labels[?''windlass.dev/allow-workloads''].hasValue())'
+    name: of-the-fleet-or-allowing-workloads
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - namespaces
+      - namespaces/status
+      - namespaces/finalize
+  validations:
+  - expression: '!variables.isOfTheFleet'
+    messageExpression: 'request.userInfo.username + '' may not '' + request.operation
+      + '' namespaces fleet-*: they belong to the fleet (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+  - expression: variables.isOfTheFleet || (request.operation == 'UPDATE' && object.metadata.?labels[?'windlass.dev/allow-workloads']
+      == oldObject.metadata.?labels[?'windlass.dev/allow-workloads'])
+    messageExpression: request.userInfo.username + ' may not set the label windlass.dev/allow-workloads
+      (docs/deploy.md, guard rails)'
+    reason: Forbidden
+  variables:
+  - expression: '(request.operation == ''DELETE'' ? oldObject : object).metadata.name.startsWith(''fleet-'')'
+    name: isOfTheFleet
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: workloads
+  name: windlass-workloads
+spec:
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: '!request.namespace.startsWith(''fleet-'') && !request.namespace.startsWith(''kube-'')'
+    name: outside-reserved-namespaces
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+      - key: windlass.dev/allow-workloads
+        operator: NotIn
+        values:
+        - "true"
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      resources:
+      - pods
+    - apiGroups:
+      - apps
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      resources:
+      - replicasets
+  validations:
+  - expression: "false"
+    messageExpression: 'request.resource.resource + '' are not run on the hub: place
+      a Deployment, or label namespace '' + request.namespace + '' windlass.dev/allow-workloads=true
+      (docs/deploy.md, guard rails)'''
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-approvals
+spec:
+  policyName: windlass-approvals
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-crds
+spec:
+  policyName: windlass-crds
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-credentials
+spec:
+  policyName: windlass-credentials
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-fleet-fields
+spec:
+  policyName: windlass-fleet-fields
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-fleet-objects
+spec:
+  policyName: windlass-fleet-objects
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-hub-itself
+spec:
+  policyName: windlass-hub-itself
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-namespace-contents
+spec:
+  policyName: windlass-namespace-contents
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-namespaces
+spec:
+  policyName: windlass-namespaces
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-workloads
+spec:
+  policyName: windlass-workloads
+  validationActions:
+  - Deny

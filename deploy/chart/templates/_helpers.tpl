@@ -1,0 +1,76 @@
+{{/*
+The objects come from files/, which hack/chart generates from the kustomizations. Templates only apply the values.
+*/}}
+
+{{/* The objects of one file, as a JSON list. Arguments: the root, the file's name. */}}
+{{- define "windlass.objects" -}}
+{{- $objects := list }}
+{{- range (first .).Files.Get (printf "files/%s.yaml" (last .)) | replace "\r" "" | splitList "\n---\n" }}
+{{- $objects = append $objects (fromYaml .) }}
+{{- end }}
+{{- toJson $objects }}
+{{- end }}
+
+{{/* Prints an object with the common labels. Arguments: the root, the object. */}}
+{{- define "windlass.print" }}
+{{- $object := last . }}
+{{- with (first .).Values.commonLabels }}
+{{- $_ := merge $object.metadata (dict "labels" (deepCopy .)) }}
+{{- end }}
+---
+{{ toYaml $object }}
+{{- end }}
+
+{{/* The user's flags for the hub, as a JSON list. */}}
+{{- define "windlass.flags" -}}
+{{- $args := list }}
+{{- range $name, $value := .Values.flags }}
+{{- $args = append $args (printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value))) }}
+{{- end }}
+{{- toJson $args }}
+{{- end }}
+
+{{/* The Pod template with the values that the hub and the hooks share, as JSON. */}}
+{{- define "windlass.pod" -}}
+{{- $values := .Values }}
+{{- range include "windlass.objects" (list . "base") | fromJsonArray }}
+{{- if eq .kind "Deployment" }}
+  {{- $pod := .spec.template }}
+  {{- $_ := merge $pod.metadata.labels $values.podLabels $values.commonLabels }}
+  {{- with $values.podAnnotations }}{{ $_ := set $pod.metadata "annotations" . }}{{ end }}
+  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "hostNetwork" }}
+    {{- with get $values $field }}{{ $_ := set $pod.spec $field . }}{{ end }}
+  {{- end }}
+  {{- if $values.hostNetwork }}{{ $_ := set $pod.spec "dnsPolicy" "ClusterFirstWithHostNet" }}{{ end }}
+  {{- $_ := set $pod.spec "securityContext" $values.podSecurityContext }}
+
+  {{- $container := first $pod.spec.containers }}
+  {{- with $values.image }}
+    {{- $name := list (trimSuffix "/" .registry) .repository | compact | join "/" }}
+    {{- $tag := .tag | default $.Chart.AppVersion | toJson | trimAll `"` }}
+    {{- $_ := set $container "image" (empty .digest | ternary (print $name ":" $tag) (print $name "@" .digest)) }}
+    {{- with .pullPolicy }}{{ $_ := set $container "imagePullPolicy" . }}{{ end }}
+  {{- end }}
+  {{- $_ := set $container "resources" $values.resources }}
+  {{- with $values.env }}{{ $_ := set $container "env" . }}{{ end }}
+  {{- toJson $pod }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The newest API version that has MutatingAdmissionPolicy; empty if the cluster has none. */}}
+{{- define "windlass.approversApi" -}}
+{{- $found := "" }}
+{{- range list "admissionregistration.k8s.io/v1beta1" "admissionregistration.k8s.io/v1" }}
+{{- if $.Capabilities.APIVersions.Has (print . "/MutatingAdmissionPolicy") }}{{ $found = . }}{{ end }}
+{{- end }}
+{{- $found }}
+{{- end }}
+
+{{/* Not empty if the guard rails block Pods in other namespaces. */}}
+{{- define "windlass.blocksPods" -}}
+{{- $runsWorkloads := eq (get .Values.flags "enable-workload" | toString) "true" }}
+{{- with .Values.guardRails }}
+{{- if and .enabled (not $runsWorkloads) (not (has "windlass-workloads" .omit)) }}true{{ end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,62 @@
+{{- define "windlass.hooks" }}
+{{- $kubefleet := .Values.kubefleet }}
+{{- if $kubefleet.takeOver }}
+- name: take-over
+  # An upgrade runs it too, because that is how users repeat a failed installation.
+  events: pre-install,pre-upgrade
+  args: {{ concat (list "--deployment" $kubefleet.deployment "--") (include "windlass.flags" . | fromJsonArray) | toJson }}
+  Role:
+    - {apiGroups: [""], resources: [pods], verbs: [list]}
+    - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ quote $kubefleet.deployment }}], verbs: [get, update]}
+    - {apiGroups: [windlass.dev], resources: [guardrails], verbs: [bypass]}
+  ClusterRole:
+    - apiGroups: [admissionregistration.k8s.io]
+      resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
+      resourceNames:
+        - fleet-validating-webhook-configuration
+        - fleet-guard-rail-webhook-configuration
+        - fleet-mutating-webhook-configuration
+      verbs: [delete]
+{{- end }}
+
+- name: test
+  events: test
+  args: []
+  Role:
+    - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [windlass-hub], verbs: [get]}
+  ClusterRole:
+    - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
+
+- name: uninstall
+  events: post-delete
+  args: [{{ if $kubefleet.takeOver }}--hand-back, {{ quote $kubefleet.deployment }}{{ end }}]
+  Role:
+    - {apiGroups: [""], resources: [pods], verbs: [list]}
+    {{- if $kubefleet.takeOver }}
+    - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ quote $kubefleet.deployment }}], verbs: [get, update]}
+    {{- end }}
+  ClusterRole:
+    # It deletes only objects that are already being deleted, to orphan their dependents.
+    - apiGroups: [placement.kubernetes-fleet.io, cluster.kubernetes-fleet.io, addons.windlass.dev]
+      resources:
+        - addons
+        - clusterresourcebindings
+        - clusterresourceoverrides
+        - clusterresourceplacements
+        - clusterstagedupdateruns
+        - memberclusters
+        - resourcebindings
+        - resourceoverrides
+        - resourceplacements
+        - stagedupdateruns
+      verbs: [get, list, update, delete]
+    - apiGroups: [placement.kubernetes-fleet.io]
+      resources: [clusterresourceplacements/status, resourceplacements/status]
+      verbs: [update]
+    # Deleted guard rails stay in force for a moment.
+    - {apiGroups: [windlass.dev], resources: [guardrails], verbs: [bypass]}
+{{- end }}
+
+{{- range include "windlass.hooks" . | fromYamlArray }}
+{{- include "windlass.hook" (list $ .) }}
+{{- end }}

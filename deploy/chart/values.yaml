@@ -1,0 +1,101 @@
+image:
+  # The registry that has the image, such as registry.example.com/platform.
+  registry: ""
+  repository: windlass
+  # Default: the chart's appVersion.
+  tag: ""
+  # A digest (sha256:...) takes precedence over the tag.
+  digest: ""
+  pullPolicy: ""
+# Secrets in fleet-system, such as [{name: registry}].
+imagePullSecrets: []
+
+# One replica leads. The others are on standby.
+replicas: 2
+# The Deployment's strategy.
+strategy: {}
+resources:
+  requests: {cpu: 100m, memory: 128Mi}
+  limits: {memory: 2Gi}
+
+# Flags of the hub, without dashes (docs/flags.md). For example, otlp-endpoint turns on traces.
+flags:
+  log-format: json
+# Environment variables of all Pods, such as HTTPS_PROXY.
+env: []
+# More volumes of the hub, for example with the certificate of a private CA.
+extraVolumes: []
+extraVolumeMounts: []
+
+# Labels of all objects and Pods.
+commonLabels: {}
+podLabels: {}
+podAnnotations: {}
+
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# Default: spread the replicas over nodes and zones if possible.
+topologySpreadConstraints: []
+priorityClassName: ""
+hostNetwork: false
+podSecurityContext:
+  runAsNonRoot: true
+  # On OpenShift, set both IDs to null.
+  runAsUser: 65532
+  runAsGroup: 65532
+  seccompProfile: {type: RuntimeDefault}
+
+crds:
+  # Install and upgrade the CRDs. Uninstalling never deletes them.
+  enabled: true
+
+rbac:
+  # RBAC rules for the kinds that the hub places. Default: read all kinds, including Secrets.
+  # If you set this, list the same kinds in flags.allowed-propagating-apis.
+  readRules: []
+  # Let the hub write the status of any object on the hub (docs/report-back.md).
+  reportBack: false
+
+# Admission policies that protect the fleet (docs/deploy.md#guard-rails).
+guardRails:
+  enabled: true
+  # Use [Warn, Audit] to try them out.
+  validationActions: [Deny]
+  # Policies to leave out, such as windlass-workloads.
+  omit: []
+  # Namespaces that may run Pods on the hub cluster, in addition to fleet-* and kube-*.
+  workloadNamespaces: []
+  # RBAC subjects that may bypass the policies against tampering. Cluster administrators always may.
+  bypassSubjects: []
+
+approvers:
+  # Record who approves an update run. The chart leaves this out if the cluster has no MutatingAdmissionPolicy.
+  enabled: true
+
+# Where the hub serves /metrics and its probes.
+metrics:
+  host: 0.0.0.0
+  port: 8080
+
+# See docs/monitoring.md.
+monitoring:
+  # A PodMonitor and a PrometheusRule. Install the Prometheus operator first.
+  prometheusOperator: false
+  # A ConfigMap with the scrape configuration and the rules, for a Prometheus without the operator.
+  prometheusConfig: false
+  # A ConfigMap with the dashboard, for Grafana's sidecar.
+  grafanaDashboard: false
+  # Labels of these objects, such as {release: kube-prometheus-stack}.
+  labels: {}
+  # Names of alerts to leave out.
+  omitAlerts: []
+  # The URL at which your team reads Windlass's docs folder. Runbook links start with it.
+  docsUrl: docs
+
+# See docs/move-from-kubefleet.md.
+kubefleet:
+  # Stop KubeFleet's hub before installing, and start it again after uninstalling.
+  takeOver: false
+  # The name of its Deployment in fleet-system.
+  deployment: hub-agent

@@ -1,0 +1,231 @@
+# The suite "chart" runs these cases with promtool, on the rules that the chart renders.
+rule_files: [rules.yml]
+evaluation_interval: 1m
+group_eval_order: [windlass.rules, windlass.alerts]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_leader{job="fleet-system/windlass-hub"}', values: '1 stale'}
+      - {series: 'windlass_leader{job="operator"}', values: '1x120'}
+    alert_rule_test:
+      - alertname: WindlassNoLeader
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: No hub leads, so nothing is rolled out and statuses are stale.
+              runbook_url: docs/monitoring.md#windlassnoleader
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_leader{job="fleet-system/windlass-hub"}', values: '1x120'}
+    alert_rule_test: [{alertname: WindlassNoLeader, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_queue_depth{queue="bindings"}', values: '101x120'}
+    alert_rule_test:
+      - alertname: WindlassQueueBacklog
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: bindings}
+            exp_annotations:
+              summary: The hub does not keep up with its queue of bindings.
+              runbook_url: docs/monitoring.md#windlassqueuebacklog
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_queue_depth{queue="bindings"}', values: '500x5 3x115'}
+    alert_rule_test: [{alertname: WindlassQueueBacklog, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_reconcile_errors_total{actor="binding"}', values: '0+3x120'}
+      - {series: 'windlass_reconcile_duration_seconds_count{actor="binding"}', values: '0+10x120'}
+    alert_rule_test:
+      - alertname: WindlassReconcileErrors
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, actor: binding}
+            exp_annotations:
+              summary: More than a quarter of the binding reconciliations fail.
+              runbook_url: docs/monitoring.md#windlassreconcileerrors
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_reconcile_errors_total{actor="binding"}', values: '0+2x120'}
+      - {series: 'windlass_reconcile_duration_seconds_count{actor="binding"}', values: '0+10x120'}
+    alert_rule_test: [{alertname: WindlassReconcileErrors, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_healthy{cluster="east"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassClusterUnhealthy
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations:
+              summary: Cluster east does not answer.
+              runbook_url: docs/monitoring.md#windlassclusterunhealthy
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_healthy{cluster="east"}', values: '1x116 0x3'}
+    alert_rule_test: [{alertname: WindlassClusterUnhealthy, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_claimed{cluster="east"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassClusterClaimedByAnotherHub
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations:
+              summary: Another hub manages cluster east.
+              runbook_url: docs/monitoring.md#windlassclusterclaimedbyanotherhub
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_claimed{cluster="east"}', values: '1x120'}
+    alert_rule_test: [{alertname: WindlassClusterClaimedByAnotherHub, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_token_expiry_timestamp_seconds{cluster="east"}', values: '18000x120'}
+    alert_rule_test:
+      - alertname: WindlassClusterTokenExpiring
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations:
+              summary: The token for cluster east expires in less than 4 hours.
+              runbook_url: docs/monitoring.md#windlassclustertokenexpiring
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_member_token_expiry_timestamp_seconds{cluster="east"}', values: '43200x120'}
+    alert_rule_test: [{alertname: WindlassClusterTokenExpiring, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_cluster_lagging_placements{cluster="east"}', values: '1x120'}
+    alert_rule_test:
+      - alertname: WindlassClusterLagging
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: info, cluster: east}
+            exp_annotations:
+              summary: Cluster east has been behind for an hour.
+              runbook_url: docs/monitoring.md#windlassclusterlagging
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_cluster_lagging_placements{cluster="east"}', values: '0x90 1x29'}
+    alert_rule_test: [{alertname: WindlassClusterLagging, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_failing{placement="web", cluster="east"}', values: '1x120'}
+    alert_rule_test:
+      - alertname: WindlassPlacementFailing
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, placement: web}
+            exp_annotations:
+              summary: Placement web fails on at least one cluster.
+              runbook_url: docs/monitoring.md#windlassplacementfailing
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_failing{placement="web", cluster="east"}', values: '1x60 stale'}
+    alert_rule_test: [{alertname: WindlassPlacementFailing, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_placement_scheduled{placement="web"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassPlacementNotScheduled
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, placement: web}
+            exp_annotations:
+              summary: Placement web has too few clusters, or invalid selectors.
+              runbook_url: docs/monitoring.md#windlassplacementnotscheduled
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_placement_scheduled{placement="web"}', values: '1x120'}
+    alert_rule_test: [{alertname: WindlassPlacementNotScheduled, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_update_run_state{placement="web", run="web-1", state="stuck"}', values: '1x120'}
+    alert_rule_test:
+      - alertname: WindlassUpdateRunFailing
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, placement: web, run: web-1}
+            exp_annotations:
+              summary: Update run web-1 is stuck or has failed.
+              runbook_url: docs/monitoring.md#windlassupdaterunfailing
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_update_run_state{placement="web", run="web-1", state="running"}', values: '1x120'}
+    alert_rule_test: [{alertname: WindlassUpdateRunFailing, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_update_run_waiting_since_timestamp_seconds{placement="web", run="web-1"}', values: '-86400x120'}
+    alert_rule_test:
+      - alertname: WindlassUpdateRunWaiting
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: info, placement: web, run: web-1}
+            exp_annotations:
+              summary: Update run web-1 has been waiting for more than a day.
+              runbook_url: docs/monitoring.md#windlassupdaterunwaiting
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_update_run_waiting_since_timestamp_seconds{placement="web", run="web-1"}', values: '0x120'}
+    alert_rule_test: [{alertname: WindlassUpdateRunWaiting, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_eviction_oldest_waiting_timestamp_seconds', values: '60x120'}
+    alert_rule_test:
+      - alertname: WindlassEvictionWaiting
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: An eviction has been waiting for more than an hour.
+              runbook_url: docs/monitoring.md#windlassevictionwaiting
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_eviction_oldest_waiting_timestamp_seconds', values: '0x120'}
+    alert_rule_test: [{alertname: WindlassEvictionWaiting, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_addon_repository_ready{repository="charts"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassAddonRepositoryNotReady
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, repository: charts}
+            exp_annotations:
+              summary: The hub can't use chart repository charts.
+              runbook_url: docs/monitoring.md#windlassaddonrepositorynotready
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_addon_repository_ready{repository="charts"}', values: '1x120'}
+    alert_rule_test: [{alertname: WindlassAddonRepositoryNotReady, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_addon_ready{addon="dns"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassAddonNotReady
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, addon: dns}
+            exp_annotations:
+              summary: Addon dns is not ready.
+              runbook_url: docs/monitoring.md#windlassaddonnotready
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_addon_ready{addon="dns"}', values: '1x100 0x19'}
+    alert_rule_test: [{alertname: WindlassAddonNotReady, eval_time: 2h, exp_alerts: []}]

@@ -1,0 +1,122 @@
+# Each alert needs a section in docs/monitoring.md and two cases in rules-test.yaml.
+# Expressions drop the Pod's labels, so that a new leader doesn't restart an alert.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: windlass-hub
+  namespace: fleet-system
+  labels: {app.kubernetes.io/name: windlass-hub}
+spec:
+  groups:
+    - name: windlass.rules
+      rules:
+        - record: cluster:windlass_member_healthy:max
+          expr: max by (cluster) (windlass_member_healthy)
+        - record: placement_index:windlass_placement_clusters_by_index:max
+          expr: max by (placement, index) (windlass_placement_clusters_by_index)
+        - record: actor:windlass_reconciles:rate5m
+          expr: sum by (actor) (rate(windlass_reconcile_duration_seconds_count[5m]))
+        - record: actor:windlass_reconcile_errors:rate5m
+          expr: sum by (actor) (rate(windlass_reconcile_errors_total[5m]))
+        - record: actor:windlass_reconcile_duration_seconds:p99
+          expr: histogram_quantile(0.99, sum by (actor, le) (rate(windlass_reconcile_duration_seconds_bucket[5m])))
+    - name: windlass.alerts
+      rules:
+        - alert: WindlassNoLeader
+          expr: (sum(windlass_leader{job="fleet-system/windlass-hub"}) or vector(0)) < 1
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: No hub leads, so nothing is rolled out and statuses are stale.
+            runbook_url: docs/monitoring.md#windlassnoleader
+        - alert: WindlassQueueBacklog
+          expr: max by (queue) (windlass_queue_depth) > 100
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: The hub does not keep up with its queue of {{ $labels.queue }}.
+            runbook_url: docs/monitoring.md#windlassqueuebacklog
+        - alert: WindlassReconcileErrors
+          expr: actor:windlass_reconcile_errors:rate5m / actor:windlass_reconciles:rate5m > 0.25
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: More than a quarter of the {{ $labels.actor }} reconciliations fail.
+            runbook_url: docs/monitoring.md#windlassreconcileerrors
+        - alert: WindlassClusterUnhealthy
+          expr: cluster:windlass_member_healthy:max == 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Cluster {{ $labels.cluster }} does not answer.
+            runbook_url: docs/monitoring.md#windlassclusterunhealthy
+        - alert: WindlassClusterClaimedByAnotherHub
+          expr: max by (cluster) (windlass_member_claimed) == 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Another hub manages cluster {{ $labels.cluster }}.
+            runbook_url: docs/monitoring.md#windlassclusterclaimedbyanotherhub
+        - alert: WindlassClusterTokenExpiring
+          expr: max by (cluster) (windlass_member_token_expiry_timestamp_seconds) - time() < 14400
+          for: 15m
+          labels: {severity: critical}
+          annotations:
+            summary: The token for cluster {{ $labels.cluster }} expires in less than 4 hours.
+            runbook_url: docs/monitoring.md#windlassclustertokenexpiring
+        - alert: WindlassClusterLagging
+          expr: max by (cluster) (windlass_cluster_lagging_placements) > 0
+          for: 1h
+          labels: {severity: info}
+          annotations:
+            summary: Cluster {{ $labels.cluster }} has been behind for an hour.
+            runbook_url: docs/monitoring.md#windlassclusterlagging
+        - alert: WindlassPlacementFailing
+          expr: count by (placement) (windlass_failing) > 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: Placement {{ $labels.placement }} fails on at least one cluster.
+            runbook_url: docs/monitoring.md#windlassplacementfailing
+        - alert: WindlassPlacementNotScheduled
+          expr: max by (placement) (windlass_placement_scheduled) == 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: Placement {{ $labels.placement }} has too few clusters, or invalid selectors.
+            runbook_url: docs/monitoring.md#windlassplacementnotscheduled
+        - alert: WindlassUpdateRunFailing
+          expr: max by (placement, run) (windlass_update_run_state{state=~"stuck|failed"}) == 1
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Update run {{ $labels.run }} is stuck or has failed.
+            runbook_url: docs/monitoring.md#windlassupdaterunfailing
+        - alert: WindlassUpdateRunWaiting
+          expr: time() - max by (placement, run) (windlass_update_run_waiting_since_timestamp_seconds) > 86400
+          for: 5m
+          labels: {severity: info}
+          annotations:
+            summary: Update run {{ $labels.run }} has been waiting for more than a day.
+            runbook_url: docs/monitoring.md#windlassupdaterunwaiting
+        - alert: WindlassEvictionWaiting
+          expr: max((time() - windlass_eviction_oldest_waiting_timestamp_seconds) * sgn(windlass_eviction_oldest_waiting_timestamp_seconds)) > 3600
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: An eviction has been waiting for more than an hour.
+            runbook_url: docs/monitoring.md#windlassevictionwaiting
+        - alert: WindlassAddonRepositoryNotReady
+          expr: max by (repository) (windlass_addon_repository_ready) == 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: The hub can't use chart repository {{ $labels.repository }}.
+            runbook_url: docs/monitoring.md#windlassaddonrepositorynotready
+        - alert: WindlassAddonNotReady
+          expr: max by (addon) (windlass_addon_ready) == 0
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: Addon {{ $labels.addon }} is not ready.
+            runbook_url: docs/monitoring.md#windlassaddonnotready

@@ -1,0 +1,3 @@
+//! The package `windlass` under its former name.
+
+pub use current::{execute, main};

@@ -1,0 +1,95 @@
+//! Other programs that suites run: Helm, kubectl, Prometheus and the like.
+
+use std::ffi::OsStr;
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::process::{Child, Command};
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::root;
+
+/// Runs a program in the repository, and returns its output.
+///
+/// # Errors
+/// Everything that it printed, if it fails.
+pub fn run(program: impl AsRef<OsStr>, args: &[&str], input: &str) -> Result<String, String> {
+    let mut command = Command::new(program);
+    command.args(args).current_dir(root());
+    crate::run(command, Some(input))
+}
+
+fn located_by(script: &str, args: &[&str]) -> PathBuf {
+    let printed = run(root().join(script), args, "");
+    printed
+        .unwrap_or_else(|error| panic!("{error}"))
+        .trim()
+        .into()
+}
+
+/// A program from `hack/fleet`.
+#[must_use]
+pub fn built(name: &str) -> PathBuf {
+    located_by("hack/fleet", &["program", name])
+}
+
+/// A program from `PATH`, or else from a Debian package.
+#[must_use]
+pub fn packaged(package: &str, name: &str) -> PathBuf {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let mut installed = std::env::split_paths(&path).map(|folder| folder.join(name));
+    let unpacked = || {
+        located_by("hack/debian-package", &[package])
+            .join("usr/bin")
+            .join(name)
+    };
+    installed
+        .find(|program| program.exists())
+        .unwrap_or_else(unpacked)
+}
+
+/// The documents of a YAML stream.
+///
+/// # Panics
+/// If it is not YAML.
+#[must_use]
+pub fn documents(text: &str) -> Vec<Value> {
+    let all = yaml_serde::Deserializer::from_str(text)
+        .map(|document| Value::deserialize(document).expect("it is YAML"));
+    all.filter(|document| !document.is_null()).collect()
+}
+
+/// The objects of a kustomization.
+///
+/// # Panics
+/// If it is invalid.
+#[must_use]
+pub fn kustomize(folder: impl AsRef<OsStr>) -> Vec<Value> {
+    let text = run(
+        built("kubectl"),
+        &["kustomize", &folder.as_ref().to_string_lossy()],
+        "",
+    );
+    documents(&text.unwrap_or_else(|error| panic!("{error}")))
+}
+
+/// A port on 127.0.0.1 that was free a moment ago.
+///
+/// # Panics
+/// If there is none.
+#[must_use]
+pub fn free_port() -> u16 {
+    let address = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
+    address.expect("a free port").port()
+}
+
+/// A process that is killed when this is dropped.
+pub struct Background(pub Child);
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        drop(self.0.kill());
+        drop(self.0.wait());
+    }
+}

@@ -1,0 +1,249 @@
+//! The Helm chart and the files that ship with it, without a cluster. The suite `pod` installs it.
+#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use serde_json::{Value, json};
+use windlass_tests::programs::{built, documents, kustomize, packaged, run};
+use windlass_tests::root;
+
+/// Objects by `Kind/name`.
+type Objects = BTreeMap<String, Value>;
+
+fn by_name(objects: Vec<Value>) -> Objects {
+    let name = |object: &Value| {
+        format!("{}/{}", object["kind"], object["metadata"]["name"]).replace('"', "")
+    };
+    objects
+        .into_iter()
+        .map(|object| (name(&object), object))
+        .collect()
+}
+
+fn render(values: &str, flags: &[&str]) -> Result<Objects, String> {
+    let args = [
+        &["template", "windlass", "deploy/chart", "--values=-"],
+        flags,
+    ]
+    .concat();
+    run(built("helm"), &args, values).map(|text| by_name(documents(&text)))
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(root().join(path)).unwrap()
+}
+
+fn mutating(version: &str) -> String {
+    format!("--api-versions=admissionregistration.k8s.io/{version}/MutatingAdmissionPolicy")
+}
+
+const WITHOUT_CRDS: &str = "--set=crds.enabled=false";
+
+#[test]
+fn the_chart_equals_the_kustomizations() {
+    let everything = "{rbac: {reportBack: true}, monitoring: {prometheusOperator: true, grafanaDashboard: true}}";
+    for (values, folders) in [
+        ("approvers: {enabled: false}", "deploy"),
+        (
+            everything,
+            "deploy deploy/approvers deploy/report-back deploy/monitoring",
+        ),
+    ] {
+        let chart = render(values, &["--no-hooks", &mutating("v1")]).unwrap();
+        let expected = by_name(folders.split(' ').flat_map(kustomize).collect());
+        assert_eq!(
+            Vec::from_iter(chart.keys()),
+            Vec::from_iter(expected.keys()),
+            "run hack/chart"
+        );
+        for (name, mut object) in expected {
+            if object["kind"] == "Namespace" || object["kind"] == "CustomResourceDefinition" {
+                object["metadata"]["annotations"]["helm.sh/resource-policy"] = json!("keep");
+            }
+            assert!(
+                chart[&name] == object,
+                "{name} differs; run hack/chart, and check values.yaml"
+            );
+        }
+    }
+    run(built("helm"), &["lint", "--strict", "deploy/chart"], "").unwrap();
+}
+
+/// Values | object | field | its value. `POD` stands for the Pod template, and `MAIN` for its container.
+const VALUES: &str = "
+image: {registry: r.example.com/a/, tag: 1234567} | Deployment/windlass-hub | MAIN/image | r.example.com/a/windlass:1234567
+image: {repository: w, pullPolicy: Never} | Job/windlass-uninstall | MAIN/imagePullPolicy | Never
+imagePullSecrets: [{name: a}] | Job/windlass-test | POD/spec/imagePullSecrets/0/name | a
+replicas: 0 | Deployment/windlass-hub | /spec/replicas | 0
+resources: {limits: null} | Deployment/windlass-hub | MAIN/resources/limits | null
+flags: {hub-api-burst: 2000000} | Deployment/windlass-hub | MAIN/args/2 | --hub-api-burst=2000000
+flags: {enable-workload: false} | Deployment/windlass-hub | MAIN/args/2 | --enable-workload=false
+flags: {enable-workload: true} | ValidatingAdmissionPolicy/windlass-workloads | /kind | null
+extraVolumes: [{name: ca}] | Deployment/windlass-hub | POD/spec/volumes/1/name | ca
+commonLabels: {team: a} | ClusterRole/windlass-hub-read | /metadata/labels/team | a
+commonLabels: {team: a} | Deployment/windlass-hub | POD/metadata/labels/team | a
+podLabels: {app.kubernetes.io/name: a} | Deployment/windlass-hub | POD/metadata/labels | {app.kubernetes.io/name: windlass-hub}
+podAnnotations: {a: '{{ b }}'} | Deployment/windlass-hub | POD/metadata/annotations/a | '{{ b }}'
+nodeSelector: {pool: a} | Job/windlass-uninstall | POD/spec/nodeSelector/pool | a
+podSecurityContext: {runAsUser: null} | Deployment/windlass-hub | POD/spec/securityContext/runAsUser | null
+guardRails: {enabled: false} | ValidatingAdmissionPolicy/windlass-crds | /kind | null
+guardRails: {omit: [windlass-crds]} | ValidatingAdmissionPolicyBinding/windlass-crds | /kind | null
+guardRails: {validationActions: [Warn]} | ValidatingAdmissionPolicyBinding/windlass-crds | /spec/validationActions | [Warn]
+guardRails: {workloadNamespaces: [a]} | ValidatingAdmissionPolicy/windlass-workloads | /spec/matchConstraints/namespaceSelector/matchExpressions/1/values | [a]
+guardRails: {bypassSubjects: [{kind: Group, name: a}]} | ClusterRoleBinding/windlass-guard-rails-bypass | /subjects/0/name | a
+{flags: {allowed-propagating-apis: apps}, rbac: {readRules: [{apiGroups: [apps], resources: [a], verbs: [get]}]}} | ClusterRole/windlass-hub-read | /rules/0/resources | [a]
+monitoring: {prometheusOperator: true, labels: {release: a}} | PodMonitor/windlass-hub | /metadata/labels/release | a
+monitoring: {prometheusOperator: true, omitAlerts: [WindlassNoLeader], docsUrl: 'https://example.com/'} | PrometheusRule/windlass-hub | /spec/groups/1/rules/0/annotations/runbook_url | https://example.com/monitoring.md#windlassqueuebacklog
+";
+
+#[test]
+fn values_reach_their_fields() {
+    for row in VALUES.trim().lines() {
+        let [values, name, field, expected] =
+            row.split(" | ").collect::<Vec<_>>().try_into().unwrap();
+        let field = field
+            .replace("MAIN", "POD/spec/containers/0")
+            .replace("POD", "/spec/template");
+        let objects = render(values, &[WITHOUT_CRDS]).unwrap();
+        let found = objects.get(name).and_then(|object| object.pointer(&field));
+        assert_eq!(found, documents(expected).first(), "{row}");
+    }
+}
+
+#[test]
+fn mistakes_are_refused_by_name() {
+    for (flag, expected) in [
+        ("--set=replicaCount=1", "replicaCount"),
+        ("--set=replicas=two", "replicas"),
+        ("--set=flags.--log-level=debug", "--log-level"),
+        ("--set=flags.leader-elect=false", "only one hub acts"),
+        ("--set=flags.metrics-bind-address=:1", "metrics.port"),
+        ("--set=guardRails.omit={workloads}", "windlass-workloads"),
+        ("--kube-version=1.29.9", ">=1.30"),
+    ] {
+        let error = render("", &[WITHOUT_CRDS, flag]).map(drop).unwrap_err();
+        assert!(error.contains(expected), "{flag}: {error}");
+    }
+}
+
+#[test]
+fn approvers_use_the_api_that_the_cluster_has() {
+    for (served, is_installed) in [("v1alpha1", false), ("v1beta1", true), ("v1", true)] {
+        let objects = render("", &[WITHOUT_CRDS, &mutating(served)]).unwrap();
+        let policy = objects.get("MutatingAdmissionPolicy/windlass-approvers");
+        let expected =
+            is_installed.then(|| json!(format!("admissionregistration.k8s.io/{served}")));
+        assert_eq!(
+            policy.map(|policy| &policy["apiVersion"]),
+            expected.as_ref()
+        );
+    }
+}
+
+#[test]
+fn all_packages_have_the_version_of_the_program() {
+    for (file, key) in [
+        ("chart/Chart.yaml", "\nversion: "),
+        ("chart/Chart.yaml", "appVersion: "),
+        ("Dockerfile", "ARG VERSION="),
+        ("krew.yaml", "version: v"),
+    ] {
+        assert!(
+            read(&format!("deploy/{file}"))
+                .contains(&format!("{key}{}\n", env!("CARGO_PKG_VERSION"))),
+            "{file}"
+        );
+    }
+}
+
+#[test]
+fn every_alert_has_a_runbook_and_fires_only_when_it_should() {
+    let objects = render("monitoring: {prometheusConfig: true}", &[WITHOUT_CRDS]).unwrap();
+    let rules = objects["ConfigMap/windlass-prometheus"]["data"]["rules.yml"]
+        .as_str()
+        .unwrap();
+    let cases = read("deploy/monitoring/rules-test.yaml");
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("rules-test.yaml");
+    std::fs::write(&file, &cases).unwrap();
+    std::fs::write(file.with_file_name("rules.yml"), rules).unwrap();
+    run(
+        packaged("prometheus", "promtool"),
+        &["test", "rules", file.to_str().unwrap()],
+        "",
+    )
+    .unwrap();
+
+    let (rules, cases) = (&documents(rules)[0], &documents(&cases)[0]);
+    let cases = cases["tests"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|case| &case["alert_rule_test"][0]);
+    let covered: BTreeSet<_> = cases
+        .map(|case| {
+            (
+                case["alertname"].as_str().unwrap(),
+                case["exp_alerts"] != json!([]),
+            )
+        })
+        .collect();
+    let mut expected = BTreeSet::new();
+    for rule in rules["groups"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|group| group["rules"].as_array().unwrap())
+    {
+        let Some(name) = rule["alert"].as_str() else {
+            continue;
+        };
+        expected.extend([(name, true), (name, false)]);
+        let (page, anchor) = rule["annotations"]["runbook_url"]
+            .as_str()
+            .unwrap()
+            .split_once('#')
+            .unwrap();
+        assert!(
+            read(page)
+                .to_lowercase()
+                .contains(&format!("### {anchor}\n")),
+            "{name}"
+        );
+    }
+    assert_eq!(covered, expected);
+}
+
+/// Argo CD's scripts are Lua 5.1.
+#[test]
+fn argo_cd_sees_the_health_of_the_current_generation() {
+    let patch = &documents(&read("deploy/argocd/health.yaml"))[0];
+    let status = |generation: i64, holds: &str| {
+        let conditions = format!(
+            "{{type = 'Stalled', status = 'False'}}, {{type = '{holds}', status = 'True'}}"
+        );
+        format!("{{observedGeneration = {generation}, conditions = {{{conditions}}}}}")
+    };
+    for script in patch["data"]
+        .as_object()
+        .unwrap()
+        .values()
+        .map(|script| script.as_str().unwrap())
+    {
+        for (status, expected) in [
+            ("nil".to_owned(), "Progressing"),
+            (status(1, "Ready"), "Progressing"),
+            (status(2, "Ready"), "Healthy"),
+            (status(2, "Reconciling"), "Progressing"),
+            (status(2, "Stalled"), "Degraded"),
+        ] {
+            let object = format!("obj = {{metadata = {{generation = 2}}, status = {status}}}");
+            let program = format!("{object}; io.write((function() {script} end)().status)");
+            assert_eq!(
+                run(packaged("lua5.1", "lua5.1"), &["-"], &program).unwrap(),
+                expected,
+                "{status}"
+            );
+        }
+    }
+}

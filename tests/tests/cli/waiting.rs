@@ -1,0 +1,123 @@
+//! Scripts and GitOps tools wait for the version that they have applied.
+
+use windlass_cluster::clock;
+use windlass_status::kstatus::{self, Status};
+use windlass_tests::{Fleet, eventually};
+
+use super::expect;
+
+const WAIT: &str = "windlass wait web --timeout 90s";
+const GIVE_UP: &str = "windlass wait web --timeout 5s";
+
+pub fn greet(fleet: &Fleet, word: &str) {
+    fleet.kubectl(
+        "hub",
+        &format!(r#"patch cm settings -n web -p {{"data":{{"greeting":"{word}"}}}}"#),
+    );
+}
+
+fn edit(fleet: &Fleet, spec: &str) {
+    fleet.kubectl(
+        "hub",
+        &format!(r#"patch crp web --type=merge -p {{"spec":{spec}}}"#),
+    );
+}
+
+fn kstatus(fleet: &Fleet) -> Status {
+    let object = serde_json::from_str(&fleet.kubectl("hub", "get crp web -o json")).unwrap();
+    kstatus::compute(&object, clock::now()).status
+}
+
+/// After `windlass wait`, nothing is left to wait for.
+pub fn arrives(fleet: &Fleet, word: &str) {
+    expect(fleet, WAIT, 0, "web is ready");
+    for member in ["member-1", "member-2"] {
+        assert_eq!(
+            fleet.get(member, "cm settings -n web", "{.data.greeting}"),
+            word
+        );
+    }
+}
+
+/// A stopped hub stands for the moment before the hub sees a change.
+pub fn only_the_applied_version_counts(fleet: &mut Fleet) {
+    let apply = "cd $REPO/docs/examples; kubectl apply -f app.yaml -f placement.yaml";
+    expect(fleet, WAIT, 1, "does not exist");
+    expect(fleet, apply, 0, "io/web created");
+    assert_eq!(kstatus(fleet), Status::InProgress);
+    fleet.start_hub();
+    arrives(fleet, "hello");
+    assert_eq!(kstatus(fleet), Status::Current);
+    expect(fleet, apply, 0, "io/web unchanged");
+    let has_policies = fleet
+        .try_kubectl("hub", "get mutatingadmissionpolicies", None)
+        .is_ok();
+    assert_eq!(
+        fleet
+            .log()
+            .contains("approvers of update runs are not recorded"),
+        !has_policies
+    );
+
+    fleet.kill_hub();
+    greet(fleet, "unseen");
+    expect(fleet, &format!("{WAIT} --status-only"), 0, "is ready");
+    expect(fleet, GIVE_UP, 3, "is not ready after 5 s");
+    edit(fleet, r#"{"revisionHistoryLimit":7}"#);
+    assert_eq!(kstatus(fleet), Status::InProgress);
+
+    fleet.start_hub_with(&["--status-form=kubefleet"]);
+    arrives(fleet, "unseen");
+    let summary = r#"{.status.observedGeneration}{.status.conditions[?(@.type=="Ready")].status}"#;
+    assert_eq!(fleet.get("hub", "crp web", summary), "");
+    fleet.kill_hub();
+    fleet.start_hub();
+
+    edit(
+        fleet,
+        r#"{"resourceSelectors":[{"group":"","version":"v1","kind":"Typo"}]}"#,
+    );
+    expect(fleet, WAIT, 4, "Typo");
+    assert_eq!(kstatus(fleet), Status::Failed);
+    expect(fleet, apply, 0, "io/web configured");
+    arrives(fleet, "hello");
+    // The hub spaces out the snapshots of quick changes.
+    for word in ["one", "two", "three"] {
+        greet(fleet, word);
+    }
+    arrives(fleet, "three");
+}
+
+pub fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
+    fleet.kubectl("hub", "label cluster --all stage=canary");
+    expect(
+        fleet,
+        "sed '/name: prod/,$d' $REPO/docs/examples/staged.yaml | kubectl apply -f -",
+        0,
+        "created",
+    );
+    expect(fleet, WAIT, 0, "is ready");
+    greet(fleet, "staged");
+    eventually("the new version is pending", || {
+        fleet.get(
+            "hub",
+            "crp web",
+            r#"{.status.conditions[?(@.type=="Ready")].reason}"#,
+        ) == "RolloutPending"
+    });
+    assert_eq!(kstatus(fleet), Status::InProgress);
+    expect(fleet, GIVE_UP, 3, "Waiting for an update run");
+    expect(
+        fleet,
+        "kubectl apply -f $REPO/docs/examples/run.yaml && windlass run start web-1",
+        0,
+        "",
+    );
+    arrives(fleet, "staged");
+    expect(
+        fleet,
+        "windlass run watch web-1 --timeout 90s",
+        0,
+        "Succeeded",
+    );
+}

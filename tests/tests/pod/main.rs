@@ -1,0 +1,178 @@
+//! The image and the chart on a real kubelet. This suite needs root; `hack/test --all` runs it.
+#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
+
+mod image;
+mod monitoring;
+mod node;
+#[path = "../kubefleet/stored.rs"]
+mod stored;
+mod takeover;
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use windlass_tests::programs::free_port;
+use windlass_tests::{eventually, within};
+
+use self::node::{CHART, Cluster};
+
+const PODS: &str = "pods -n fleet-system -l app.kubernetes.io/name=windlass-hub";
+const ROLLED_OUT: &str = "kubectl -n fleet-system rollout status deploy --timeout 3m";
+
+#[test]
+fn the_hub_lives_in_a_pod() {
+    let cluster = Cluster::up("pod", 2);
+    the_previous_version_is_installed(&cluster);
+    it_runs_without_privileges(&cluster);
+    a_standby_replaces_a_deleted_pod(&cluster);
+    upgrades_and_rollbacks_include_the_crds(&cluster);
+    it_survives_a_restart_of_the_node(&cluster);
+    monitoring::every_expression_has_data(&cluster);
+    uninstalling_keeps_the_apps(&cluster);
+}
+
+/// Proves that a hub works.
+fn roll_out(cluster: &Cluster, word: &str) {
+    cluster.run(&format!(r#"kubectl patch cm settings -n web -p '{{"data":{{"greeting":"{word}"}}}}'; windlass wait web --timeout 3m"#));
+    assert_eq!(
+        cluster
+            .fleet
+            .get("member-1", "cm settings -n web", "{.data.greeting}"),
+        word
+    );
+}
+
+/// It changes if the app on a member is changed or recreated.
+fn app(cluster: &Cluster) -> String {
+    cluster.run("kubectl --kubeconfig member-1.kubeconfig get deploy,cm -n web -o jsonpath='{..resourceVersion}'")
+}
+
+/// The previous version is this chart with a lower number and one different CRD.
+fn the_previous_version_is_installed(cluster: &Cluster) {
+    let notes = cluster.run(
+        "cp -r $REPO/deploy/chart previous
+         sed -i 's/^version: .*/version: 0.0.1/' previous/Chart.yaml
+         sed -i 's/^    - crb$/    - previous/' previous/files/crds.yaml
+         helm install windlass previous -f values.json --create-namespace --wait",
+    );
+    assert!(notes.contains("windlass join"), "{notes}");
+    let has_approvers = !cluster
+        .get("mutatingadmissionpolicy windlass-approvers", "{.kind}")
+        .is_empty();
+    assert_eq!(
+        notes.contains("are not recorded"),
+        !has_approvers,
+        "{notes}"
+    );
+    cluster.run(
+        "helm test windlass
+         for name in member-1 member-2; do windlass join $name --member-kubeconfig $name.kubeconfig; done
+         kubectl wait --for=condition=Joined cluster --all --timeout 1m
+         kubectl apply -f $REPO/docs/examples/app.yaml -f $REPO/docs/examples/placement.yaml",
+    );
+    roll_out(cluster, "installed");
+}
+
+/// Asks the kernel, not the Pod's spec.
+fn it_runs_without_privileges(cluster: &Cluster) {
+    let id = cluster
+        .get(PODS, "{.items[0].status.containerStatuses[0].containerID}")
+        .replace("containerd://", "");
+    let facts = cluster.run(&format!(
+        "cd $(dirname $(grep -ls {id} /proc/[0-9]*/cgroup)); cat status mounts"
+    ));
+    for fact in [
+        "Uid:\t65532",
+        "CapBnd:\t0000000000000000",
+        "NoNewPrivs:\t1",
+        "Seccomp:\t2",
+        " / overlay ro,",
+    ] {
+        assert!(facts.contains(fact), "{fact}: {facts}");
+    }
+}
+
+/// The standby is a copy of the Pod on another port.
+fn a_standby_replaces_a_deleted_pod(cluster: &Cluster) {
+    let mut spec: Value = serde_json::from_str(&cluster.get(
+        "deploy windlass-hub -n fleet-system",
+        "{.spec.template.spec}",
+    ))
+    .unwrap();
+    let port = free_port();
+    spec["containers"][0]["args"][1] = json!(format!("--metrics-bind-address=127.0.0.1:{port}"));
+    spec["containers"][0]["ports"] = json!([{"name": "http", "containerPort": port}]);
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "standby", "namespace": "fleet-system"}, "spec": spec});
+    cluster.fleet.apply("hub", &pod.to_string());
+    cluster.run("kubectl wait --for=condition=Ready pod/standby -n fleet-system --timeout 2m");
+    cluster.run(&format!("kubectl delete {PODS}"));
+    eventually("the standby leads", || {
+        monitoring::fetch(port, "/metrics").contains("windlass_leader 1")
+    });
+    roll_out(cluster, "standby");
+    cluster.run(&format!(
+        "{ROLLED_OUT}; kubectl delete pod standby -n fleet-system"
+    ));
+    roll_out(cluster, "replaced");
+}
+
+fn upgrades_and_rollbacks_include_the_crds(cluster: &Cluster) {
+    let upgrade = format!("upgrade {CHART} --set flags.hub-api-burst=900");
+    for (command, short_name) in [(&*upgrade, "crb"), ("rollback windlass --wait", "previous")] {
+        let pod = || cluster.get(PODS, "{.items[*].metadata.uid}");
+        let before = (pod(), app(cluster));
+        cluster.run(&format!("helm {command}; {ROLLED_OUT}; helm test windlass"));
+        let crd = "crd clusterresourcebindings.placement.kubernetes-fleet.io";
+        assert_eq!(cluster.get(crd, "{.spec.names.shortNames[0]}"), short_name);
+        assert_ne!(pod(), before.0);
+        assert_eq!(app(cluster), before.1);
+        roll_out(cluster, short_name);
+    }
+}
+
+fn it_survives_a_restart_of_the_node(cluster: &Cluster) {
+    cluster.fleet.control("stop", "node");
+    cluster.fleet.control("start", "node");
+    within(Duration::from_secs(180), "the container runs again", || {
+        let status = |field: &str| {
+            cluster.get(
+                PODS,
+                &format!("{{.items[0].status.containerStatuses[0].{field}}}"),
+            )
+        };
+        status("restartCount") != "0" && status("ready") == "true"
+    });
+    roll_out(cluster, "restarted");
+}
+
+fn uninstalling_keeps_the_apps(cluster: &Cluster) {
+    let finalizers = || {
+        cluster.run("kubectl get -A $(kubectl get crd -o name | cut -d/ -f2 | paste -sd,) -o jsonpath='{.items[*].metadata.finalizers}'")
+    };
+    // The hub holds this deletion. Its bindings, which own the Works of agents, must outlive the placement.
+    cluster.run("kubectl annotate crp broken windlass.dev/deletion-protection=true; kubectl delete crp broken --wait=false");
+    let state = || {
+        (
+            app(cluster),
+            cluster.get("clusterresourcebindings", "{.items[*].metadata.uid}"),
+        )
+    };
+    let before = state();
+    assert!(finalizers().contains("addon-cleanup"));
+    cluster.run("helm uninstall windlass");
+    eventually("no finalizer is left", || finalizers().is_empty());
+    let left = cluster.run("kubectl get deploy,job,sa,role,clusterrole,validatingadmissionpolicy -n fleet-system -o name");
+    assert!(!left.contains("windlass"), "{left}");
+    assert_eq!(state(), before);
+
+    // A new installation continues with the same objects. This one also takes over from Kustomize.
+    cluster.run(&format!(
+        "kubectl apply --server-side -k $REPO/deploy
+         kubectl label ns fleet-system pod-security.kubernetes.io/enforce-
+         helm install {CHART} --take-ownership; {ROLLED_OUT}; windlass wait web --timeout 3m"
+    ));
+    assert_eq!(state(), before);
+    roll_out(cluster, "reinstalled");
+    cluster.run("kubectl delete crp web --timeout 2m");
+    assert_eq!(cluster.fleet.get("member-1", "ns web", "{.kind}"), "");
+}

@@ -1,0 +1,144 @@
+//! A real Prometheus discovers and scrapes the hub's Pod with the chart's configuration.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use windlass_tests::programs::{Background, documents, free_port, packaged};
+use windlass_tests::{eventually, pages, within};
+
+use super::node::{CHART, Cluster};
+
+/// One of each problem: a placement that fails, a run that waits, a run that fails, and an Addon without a chart.
+const PROBLEMS: &str = "
+{apiVersion: v1, kind: Namespace, metadata: {name: broken}}
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: staged}}
+---
+{API, kind: ResourceEnvelope, metadata: {name: a, namespace: broken},
+ data: {a: {apiVersion: example.com/v1, kind: Unknown, metadata: {name: a, namespace: broken}}}}
+---
+{API, kind: ClusterResourcePlacement, metadata: {name: broken},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: broken}]}}
+---
+{API, kind: ClusterResourcePlacement, metadata: {name: staged},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: staged}], strategy: {type: External}}}
+---
+{API, kind: ClusterStagedUpdateStrategy, metadata: {name: ask},
+ spec: {stages: [{name: all, labelSelector: {}, beforeStageTasks: [{type: Approval}]}]}}
+---
+{API, kind: ClusterStagedUpdateRun, metadata: {name: waits},
+ spec: {placementName: staged, stagedRolloutStrategyName: ask, state: Run}}
+---
+{API, kind: ClusterStagedUpdateRun, metadata: {name: fails},
+ spec: {placementName: broken, stagedRolloutStrategyName: ask, state: Run}}
+---
+{apiVersion: addons.windlass.dev/v1alpha1, kind: AddonRepository, metadata: {name: down}, spec: {url: 'http://127.0.0.1:PORT'}}
+---
+{apiVersion: addons.windlass.dev/v1alpha1, kind: Addon, metadata: {name: dns},
+ spec: {chart: {repository: down, name: dns, version: 1.0.0}, namespace: dns, placement: {inline: {}}}}
+";
+
+/// The response; empty if there is none.
+pub fn fetch(port: u16, path: &str) -> String {
+    let mut response = String::new();
+    if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {
+        let request = format!("GET {path} HTTP/1.0\r\n\r\n");
+        drop(
+            stream
+                .write_all(request.as_bytes())
+                .and_then(|()| stream.read_to_string(&mut response)),
+        );
+    }
+    response
+}
+
+fn has_data(port: u16, expression: &str) -> bool {
+    let encoded: String = expression
+        .bytes()
+        .map(|byte| format!("%{byte:02X}"))
+        .collect();
+    let response = fetch(port, &format!("/api/v1/query?query={encoded}"));
+    response.matches(r#""value":"#).count() > response.matches(r#""NaN""#).count()
+}
+
+/// The expressions of a dashboard or of rules. An alert counts without its threshold, so that it need not fire.
+fn expressions(value: &Value) -> Vec<String> {
+    if let Some(expression) = value["expr"].as_str() {
+        let query = if value["alert"].is_null() {
+            expression
+        } else {
+            expression.rsplitn(3, ' ').last().unwrap()
+        };
+        return vec![
+            query
+                .replace("$placement", ".*")
+                .replace("$cluster", ".*")
+                .replace("$__rate_interval", "1m"),
+        ];
+    }
+    if let Some(variable) = value["query"]
+        .as_str()
+        .and_then(|query| query.strip_prefix("label_values("))
+    {
+        return vec![variable.replace(", ", "{").replace(')', "!=''}")];
+    }
+    match value {
+        Value::Array(items) => items.iter().flat_map(expressions).collect(),
+        Value::Object(fields) => fields.values().flat_map(expressions).collect(),
+        _ => Vec::new(),
+    }
+}
+
+pub fn every_expression_has_data(cluster: &Cluster) {
+    cluster.run(&format!("helm upgrade {CHART} --set monitoring.prometheusConfig=true,monitoring.grafanaDashboard=true"));
+    let file = |map: &str, name: &str| {
+        let data =
+            documents(&cluster.get(&format!("cm windlass-{map} -n fleet-system"), "{.data}"));
+        documents(data[0][name].as_str().unwrap()).remove(0)
+    };
+    let (mut config, rules) = (
+        file("prometheus", "prometheus.yml"),
+        file("prometheus", "rules.yml"),
+    );
+    // This Prometheus runs outside the cluster, and is in a hurry.
+    config["scrape_configs"][0]["kubernetes_sd_configs"][0]["kubeconfig_file"] =
+        json!(cluster.fleet.kubeconfig("hub"));
+    config["global"] = json!({"scrape_interval": "2s", "evaluation_interval": "2s"});
+    cluster.write("prometheus.yml", &config.to_string());
+    cluster.write("rules.yml", &rules.to_string());
+    let (program, port) = (packaged("prometheus", "prometheus"), free_port());
+    let flags = "--config.file=prometheus.yml --storage.tsdb.path=tsdb --log.level=warn";
+    let command = format!(
+        "exec {} {flags} --web.listen-address=127.0.0.1:{port}",
+        program.display()
+    );
+    let _prometheus = Background(pages::shell(&cluster.fleet, &command).spawn().unwrap());
+    eventually("Prometheus scrapes the leader", || {
+        has_data(port, "windlass_leader{pod=~'windlass-hub-.*'} == 1")
+    });
+
+    super::roll_out(cluster, "measured");
+    let problems = PROBLEMS.replace("API", "apiVersion: placement.kubernetes-fleet.io/v1beta1");
+    cluster
+        .fleet
+        .apply("hub", &problems.replace("PORT", &port.to_string()));
+    eventually("an alert is pending", || {
+        has_data(port, "ALERTS{alertname='WindlassPlacementFailing'}")
+    });
+    cluster.fleet.control("pause", "member-2");
+    let all = [
+        expressions(&rules),
+        expressions(&file("dashboard", "windlass.json")),
+    ]
+    .concat();
+    assert!(all.len() > 40);
+    for expression in all {
+        within(Duration::from_secs(90), &expression, || {
+            has_data(port, &expression)
+        });
+    }
+    cluster.fleet.control("resume", "member-2");
+    super::roll_out(cluster, "resumed");
+}

@@ -1,0 +1,148 @@
+//! The commands of docs/move-from-kubefleet.md, on the objects that a real KubeFleet hub has stored.
+//!
+//! KubeFleet's programs don't run here: its hub is a Pod that sleeps, and its agents are the suites' stand-ins.
+
+use serde_json::json;
+use windlass_tests::agents::Agents;
+use windlass_tests::pages;
+use windlass_tests::programs::{free_port, kustomize};
+
+use super::node::{CHART, Cluster};
+use super::stored::{Objects, changes, load, now_stored};
+
+const HUB: &str = "deploy hub-agent -n fleet-system";
+
+/// The webhook has no server, so it rejects every write to a placement until it is deleted.
+const KUBEFLEET: &str = "
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: hub-agent, namespace: fleet-system}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: hub-agent}}
+  template:
+    metadata: {labels: {app: hub-agent}}
+    spec:
+      hostNetwork: true
+      tolerations: [{key: hub}]
+      terminationGracePeriodSeconds: 2
+      containers: [{name: hub, image: 'localhost/sandbox:1', imagePullPolicy: Never, args: [--enable-workload=false]}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: fleet-validating-webhook-configuration}
+webhooks:
+  - name: placements.example.com
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    clientConfig: {url: 'https://127.0.0.1:PORT'}
+    rules: [{apiGroups: [placement.kubernetes-fleet.io], apiVersions: ['*'], operations: [UPDATE], resources: ['*/*']}]
+";
+
+#[test]
+fn one_command_replaces_kubefleet_and_one_brings_it_back() {
+    let cluster = Cluster::up("takeover", 0);
+    install_kubefleet(&cluster);
+    let before = delivered(&cluster);
+    let replicas = || cluster.get(HUB, "{.spec.replicas}");
+    let commands = pages::commands("move-from-kubefleet.md");
+    let documented = |start: &str| {
+        commands
+            .iter()
+            .find(|line| line.starts_with(start))
+            .unwrap()
+    };
+    let take_over = documented("helm upgrade").replace("windlass deploy/chart", CHART)
+        + " --set image.registry=";
+
+    let refused = cluster.run(&format!("! helm install {CHART} 2>&1"));
+    assert!(refused.contains("set kubefleet.takeOver=true"), "{refused}");
+    cluster.run(&format!("! {take_over} --set flags.enable-workload=true"));
+    let why = cluster.get(
+        "pods -n fleet-system",
+        "{.items[*].status.containerStatuses[0].state.terminated.message}",
+    );
+    assert!(why.contains("flags.enable-workload"), "{why}");
+    assert_eq!(replicas(), "2");
+
+    cluster.run(&take_over);
+    assert_eq!(replicas(), "0");
+    cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
+    cluster.run(documented("windlass status"));
+    assert_eq!(changes(&before, &delivered(&cluster)), [""; 0]);
+
+    let agents = Agents::start(&cluster.fleet);
+    cluster.run(r#"kubectl patch cm posts -n blog -p '{"data":{"first":"2"}}'; windlass wait blog --timeout 2m"#);
+    drop(agents);
+    let changed = delivered(&cluster);
+    assert_ne!(changed, before);
+
+    cluster.run(documented("helm uninstall"));
+    assert_eq!(replicas(), "2");
+    cluster.run(super::ROLLED_OUT);
+    assert_eq!(changes(&changed, &delivered(&cluster)), [""; 0]);
+    assert!(
+        !cluster
+            .get("crp", "{.items[*].status.conditions[*].type}")
+            .contains("Ready")
+    );
+}
+
+/// The CRDs belong to another release, and lack a field without which Windlass doesn't start.
+fn install_kubefleet(cluster: &Cluster) {
+    let mut crds = kustomize("crds");
+    crds.retain(|crd| {
+        crd["spec"]["group"]
+            .as_str()
+            .unwrap()
+            .ends_with("kubernetes-fleet.io")
+    });
+    for crd in &mut crds {
+        if crd["spec"]["names"]["kind"] == "ClusterResourcePlacement" {
+            for version in crd["spec"]["versions"].as_array_mut().unwrap() {
+                let status = &mut version["schema"]["openAPIV3Schema"]["properties"]["status"];
+                status.as_object_mut().unwrap().remove("default").unwrap();
+                status["properties"]
+                    .as_object_mut()
+                    .unwrap()
+                    .remove("observedGeneration")
+                    .unwrap();
+            }
+        }
+    }
+    cluster.run("mkdir -p kubefleet/templates");
+    cluster.write(
+        "kubefleet/Chart.yaml",
+        "{apiVersion: v2, name: hub-agent, version: 0.1.0}",
+    );
+    cluster.write(
+        "kubefleet/templates/crds.yaml",
+        &json!({"apiVersion": "v1", "kind": "List", "items": crds}).to_string(),
+    );
+    cluster.run("helm install hub-agent kubefleet -n default --wait");
+    load(&cluster.fleet);
+    cluster.fleet.apply(
+        "hub",
+        "{apiVersion: v1, kind: Namespace, metadata: {name: fleet-system}}",
+    );
+    cluster
+        .fleet
+        .apply("hub", &KUBEFLEET.replace("PORT", &free_port().to_string()));
+    cluster.run(super::ROLLED_OUT);
+}
+
+/// What agents and KubeFleet's hub act on. While it stays the same, nothing restarts on a member.
+fn delivered(cluster: &Cluster) -> Objects {
+    let mut all = now_stored(&cluster.fleet);
+    all.retain(|_, object| {
+        object["apiVersion"]
+            .as_str()
+            .unwrap()
+            .starts_with("placement.")
+    });
+    for object in all.values_mut() {
+        let metadata = &object["metadata"];
+        *object = json!({"uid": metadata["uid"], "finalizers": metadata["finalizers"], "spec": object["spec"]});
+    }
+    all
+}
