@@ -123,9 +123,9 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - message: 'taint key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                    rule: '!format.qualifiedName().validate(self.key).hasValue()'
+                    rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253
                   - message: 'taint value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
@@ -420,9 +420,9 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - message: 'taint key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                    rule: '!format.qualifiedName().validate(self.key).hasValue()'
+                    rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253
                   - message: 'taint value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:

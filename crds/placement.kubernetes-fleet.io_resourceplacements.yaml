@@ -348,9 +348,9 @@ spec:
                       - message: toleration key needs to be set, when operator is not Exists
                         rule: (has(self.key) && self.key != '') || self.operator == 'Exists'
                       - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'') && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -1502,9 +1502,9 @@ spec:
                       - message: toleration key needs to be set, when operator is not Exists
                         rule: (has(self.key) && self.key != '') || self.operator == 'Exists'
                       - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'') && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:

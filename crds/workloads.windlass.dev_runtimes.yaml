@@ -130,7 +130,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: 'podMetadata.annotations: a key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k.lowerAscii()).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.lowerAscii().matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.lowerAscii().indexOf('/') <= 253)
                     - message: 'podMetadata.annotations: workloads.windlass.dev/* are set by the operator'
                       rule: '!self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
                   labels:
@@ -142,9 +142,9 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: 'podMetadata.labels: a key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.indexOf('/') <= 253)
                     - message: 'podMetadata.labels: a value must be at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                      rule: self.all(k, size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())
+                      rule: self.all(k, size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
                     - message: 'podMetadata.labels: app.kubernetes.io/name, instance, component and managed-by, pod-template-hash and workloads.windlass.dev/* are set by the operator'
                       rule: '!(''app.kubernetes.io/name'' in self || ''app.kubernetes.io/instance'' in self || ''app.kubernetes.io/component'' in self || ''app.kubernetes.io/managed-by'' in self || ''pod-template-hash'' in self) && !self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
                 type: object
@@ -274,7 +274,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'resources: a request must not be more than its limit'
-                  rule: '!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)'
+                  rule: '!has(self.requests) || !has(self.limits) || [''cpu'', ''memory'', ''ephemeral-storage''].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)'
               scheduling:
                 description: Which nodes the pods may run on.
                 properties:
@@ -922,7 +922,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: 'nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue() && size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.indexOf('/') <= 253 && size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
                   tolerations:
                     description: Taints that the pods tolerate.
                     items:
@@ -941,7 +941,7 @@ spec:
                           type: string
                           x-kubernetes-validations:
                           - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                            rule: self == '' || !format.qualifiedName().validate(self).hasValue()
+                            rule: self == '' || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.indexOf('/') <= 253
                         operator:
                           description: How a toleration matches a taint.
                           enum:

@@ -15,11 +15,12 @@ import (
 )
 
 const (
-	etcdVersion     = "v3.6.16"
-	kwokVersion     = "v0.8.0"
-	helmVersion     = "v3.22.0"
-	registryVersion = "v3.1.2"
-	envtestVersion  = "v0.25.3"
+	etcdVersion       = "v3.6.16"
+	kwokVersion       = "v0.8.0"
+	helmVersion       = "v3.22.0"
+	registryVersion   = "v3.1.2"
+	prometheusVersion = "v0.316.0"
+	envtestVersion    = "v0.25.3"
 	// The Kubernetes version that Helm renders for by default: the minor version of k8s.io/client-go in its go.mod.
 	// Without this stamp, it is 1.20.
 	helmKubernetesMinor = "37"
@@ -32,6 +33,7 @@ type recipe struct {
 	version string
 	ldflags string
 	staging string // version of the modules that it requires at v0.0.0; empty if there are none
+	tags    string
 }
 
 func recipeOf(name, kubernetes string) (recipe, error) {
@@ -42,7 +44,7 @@ func recipeOf(name, kubernetes string) (recipe, error) {
 		// Without its version, a server calls itself v0.0.0-master.
 		const pkg = "-X k8s.io/component-base/version."
 		stamp := pkg + "gitVersion=" + kubernetes + " " + pkg + "gitMajor=1 " + pkg + "gitMinor=" + minor
-		return recipe{"k8s.io/kubernetes", "/cmd/" + name, kubernetes, stamp, "v0." + rest}, nil
+		return recipe{module: "k8s.io/kubernetes", pkg: "/cmd/" + name, version: kubernetes, ldflags: stamp, staging: "v0." + rest}, nil
 	case "etcd":
 		return recipe{module: "go.etcd.io/etcd/server/v3", version: etcdVersion}, nil
 	case "kwok":
@@ -56,17 +58,21 @@ func recipeOf(name, kubernetes string) (recipe, error) {
 		const module = "github.com/distribution/distribution/v3"
 		stamp := "-X " + module + "/version.version=" + registryVersion
 		return recipe{module: module, pkg: "/cmd/registry", version: registryVersion, ldflags: stamp}, nil
+	case "prometheus", "promtool":
+		// The clients of all cloud providers would take most of the build.
+		const tags = "remove_all_sd,enable_kubernetes_sd"
+		return recipe{module: "github.com/prometheus/prometheus", pkg: "/cmd/" + name, version: prometheusVersion, tags: tags}, nil
 	case "setup-envtest":
 		return recipe{module: "sigs.k8s.io/controller-runtime/tools/setup-envtest", version: envtestVersion}, nil
 	}
 	return recipe{}, fmt.Errorf("unknown program %q; see fleet help", name)
 }
 
-// packageCounter counts the lines of go build -v, which names each package that it compiles.
+// packageCounter counts the packages that go build -v names. Its other lines start with "go: ".
 type packageCounter struct{ lines atomic.Int64 }
 
 func (c *packageCounter) Write(text []byte) (int, error) {
-	c.lines.Add(int64(bytes.Count(text, []byte("\n"))))
+	c.lines.Add(int64(bytes.Count(text, []byte("\n")) - bytes.Count(text, []byte("go: "))))
 	return len(text), nil
 }
 
@@ -74,7 +80,7 @@ func (c *packageCounter) progress() string {
 	if count := c.lines.Load(); count > 0 {
 		return fmt.Sprintf("%d packages compiled", count)
 	}
-	return "preparing"
+	return "downloading modules"
 }
 
 // build compiles a program to the file target.
@@ -84,18 +90,19 @@ func (r recipe) build(ctx context.Context, target, arch string, compiled io.Writ
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if err := r.download(ctx, dir); err != nil {
+	if err := r.require(ctx, dir); err != nil {
 		return err
 	}
-	command := goIn(ctx, dir, "build", "-v", "-buildvcs=false", "-o", target, "-ldflags", "-s -w "+r.ldflags, r.module+r.pkg)
+	command := goIn(ctx, dir, "build", "-v", "-buildvcs=false", "-tags", r.tags,
+		"-o", target, "-ldflags", "-s -w "+r.ldflags, r.module+r.pkg)
 	command.Env = append(command.Env, "GOARCH="+arch)
 	command.Stderr = compiled
 	_, err := output(command)
 	return err
 }
 
-// download creates a module in dir that requires the program.
-func (r recipe) download(ctx context.Context, dir string) error {
+// require creates a module in dir that requires the program.
+func (r recipe) require(ctx context.Context, dir string) error {
 	if _, err := output(goIn(ctx, dir, "mod", "init", "windlass.dev/build")); err != nil {
 		return err
 	}
@@ -116,7 +123,8 @@ func (r recipe) download(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	_, err := output(goIn(ctx, dir, "get", "-tool", r.module+r.pkg+"@"+r.version))
+	// The build then downloads only the modules that its tags need.
+	_, err := output(goIn(ctx, dir, "mod", "edit", "-require="+r.module+"@"+r.version))
 	return err
 }
 

@@ -48,7 +48,7 @@ func removeFleet(dir string) error {
 		switch {
 		case p.Name == nodeProcess:
 			// unshare ignores SIGTERM while it waits for its child.
-			killAll([]*process{p})
+			killNode(p)
 		case isEtcd(p.Name):
 			stores = append(stores, p)
 		case isAPIServer(p.Name):
@@ -154,7 +154,11 @@ func stop(p *process) error {
 	if err := p.save(); err != nil {
 		return err
 	}
-	killAll([]*process{p})
+	if p.Name == nodeProcess {
+		killNode(p)
+	} else {
+		killAll([]*process{p})
+	}
 	if p.alive() {
 		return fmt.Errorf("%s (pid %d) does not end", p.Name, p.Pid)
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // nodeProcess is the name of the process that contains containerd, the kubelet and all Pods.
@@ -97,4 +98,22 @@ func startNode(ctx context.Context, dir string, command []string) error {
 		}
 		return err
 	})
+}
+
+// killNode ends the node, and deletes the cgroups of its containers, which would outlive it.
+func killNode(node *process) {
+	killAll([]*process{node})
+	containers, _ := filepath.Glob(filepath.Join(node.dir, "data", nodeProcess, "containerd/io.containerd.grpc.v1.cri/*/*"))
+	for _, container := range containers {
+		v1, _ := filepath.Glob("/sys/fs/cgroup/*/k8s.io/" + filepath.Base(container))
+		for _, cgroup := range append(v1, "/sys/fs/cgroup/k8s.io/"+filepath.Base(container)) {
+			// A cgroup is busy until its processes have ended. An empty one that stays does no harm.
+			_ = waitUntil(context.Background(), 2*time.Second, func(context.Context) error {
+				if !exists(cgroup) {
+					return nil
+				}
+				return os.Remove(cgroup)
+			})
+		}
+	}
 }

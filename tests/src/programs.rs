@@ -34,13 +34,13 @@ pub fn built(name: &str) -> PathBuf {
     located_by("hack/fleet", &["program", name])
 }
 
-/// A program from `PATH`, or else from a Debian package.
+/// A program from `PATH`, or else from the Debian package of the same name.
 #[must_use]
-pub fn packaged(package: &str, name: &str) -> PathBuf {
+pub fn packaged(name: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut installed = std::env::split_paths(&path).map(|folder| folder.join(name));
     let unpacked = || {
-        located_by("hack/debian-package", &[package])
+        located_by("hack/debian-package", &[name])
             .join("usr/bin")
             .join(name)
     };

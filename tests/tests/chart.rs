@@ -168,7 +168,7 @@ fn every_alert_has_a_runbook_and_fires_only_when_it_should() {
     std::fs::write(&file, &cases).unwrap();
     std::fs::write(file.with_file_name("rules.yml"), rules).unwrap();
     run(
-        packaged("prometheus", "promtool"),
+        built("promtool"),
         &["test", "rules", file.to_str().unwrap()],
         "",
     )
@@ -240,7 +240,7 @@ fn argo_cd_sees_the_health_of_the_current_generation() {
             let object = format!("obj = {{metadata = {{generation = 2}}, status = {status}}}");
             let program = format!("{object}; io.write((function() {script} end)().status)");
             assert_eq!(
-                run(packaged("lua5.1", "lua5.1"), &["-"], &program).unwrap(),
+                run(packaged("lua5.1"), &["-"], &program).unwrap(),
                 expected,
                 "{status}"
             );

@@ -17,6 +17,7 @@
 
 pub mod addon;
 pub mod binding;
+mod cel;
 pub mod conditions;
 pub mod crd;
 pub mod eviction;

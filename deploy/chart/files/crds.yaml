@@ -6287,10 +6287,11 @@ spec:
                       - message: 'toleration key must be a qualified name: at most
                           63 letters, digits, ''-'', ''_'' and ''.'', with an optional
                           DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'')
+                          && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most
                           63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -7652,10 +7653,11 @@ spec:
                       - message: 'toleration key must be a qualified name: at most
                           63 letters, digits, ''-'', ''_'' and ''.'', with an optional
                           DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'')
+                          && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most
                           63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -17664,10 +17666,11 @@ spec:
                   - message: 'taint key must be a qualified name: at most 63 letters,
                       digits, ''-'', ''_'' and ''.'', with an optional DNS prefix
                       and ''/'''
-                    rule: '!format.qualifiedName().validate(self.key).hasValue()'
+                    rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                      && self.key.indexOf('/') <= 253
                   - message: 'taint value must be a label value: at most 63 letters,
                       digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
@@ -17999,10 +18002,11 @@ spec:
                   - message: 'taint key must be a qualified name: at most 63 letters,
                       digits, ''-'', ''_'' and ''.'', with an optional DNS prefix
                       and ''/'''
-                    rule: '!format.qualifiedName().validate(self.key).hasValue()'
+                    rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                      && self.key.indexOf('/') <= 253
                   - message: 'taint value must be a label value: at most 63 letters,
                       digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
@@ -20943,10 +20947,11 @@ spec:
                       - message: 'toleration key must be a qualified name: at most
                           63 letters, digits, ''-'', ''_'' and ''.'', with an optional
                           DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'')
+                          && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most
                           63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -22299,10 +22304,11 @@ spec:
                       - message: 'toleration key must be a qualified name: at most
                           63 letters, digits, ''-'', ''_'' and ''.'', with an optional
                           DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || !format.qualifiedName().validate(self.key).hasValue()'
+                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'')
+                          && self.key.indexOf(''/'') <= 253'
                       - message: 'toleration value must be a label value: at most
                           63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || !format.labelValue().validate(self.value).hasValue()'
+                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -23520,7 +23526,8 @@ spec:
                     - message: 'podMetadata.annotations: a key must be a qualified
                         name: at most 63 letters, digits, ''-'', ''_'' and ''.'',
                         with an optional DNS prefix and ''/'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k.lowerAscii()).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.lowerAscii().matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                        && k.lowerAscii().indexOf('/') <= 253)
                     - message: 'podMetadata.annotations: workloads.windlass.dev/*
                         are set by the operator'
                       rule: '!self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
@@ -23536,10 +23543,11 @@ spec:
                     - message: 'podMetadata.labels: a key must be a qualified name:
                         at most 63 letters, digits, ''-'', ''_'' and ''.'', with an
                         optional DNS prefix and ''/'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                        && k.indexOf('/') <= 253)
                     - message: 'podMetadata.labels: a value must be at most 63 letters,
                         digits, ''-'', ''_'' and ''.'''
-                      rule: self.all(k, size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())
+                      rule: self.all(k, size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
                     - message: 'podMetadata.labels: app.kubernetes.io/name, instance,
                         component and managed-by, pod-template-hash and workloads.windlass.dev/*
                         are set by the operator'
@@ -23678,8 +23686,9 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'resources: a request must not be more than its limit'
-                  rule: '!has(self.requests) || !has(self.limits) || self.requests.all(k,
-                    !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k])))
+                  rule: '!has(self.requests) || !has(self.limits) || [''cpu'', ''memory'',
+                    ''ephemeral-storage''].all(k, !(k in self.requests) || !(k in
+                    self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k])))
                     <= 0)'
               scheduling:
                 description: Which nodes the pods may run on.
@@ -24830,8 +24839,8 @@ spec:
                     - message: 'nodeSelector must hold labels: keys that are qualified
                         names, values of at most 63 letters, digits, ''-'', ''_''
                         and ''.'''
-                      rule: self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue()
-                        && size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())
+                      rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                        && k.indexOf('/') <= 253 && size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
                   tolerations:
                     description: Taints that the pods tolerate.
                     items:
@@ -24853,7 +24862,8 @@ spec:
                           - message: 'toleration key must be a qualified name: at
                               most 63 letters, digits, ''-'', ''_'' and ''.'', with
                               an optional DNS prefix and ''/'''
-                            rule: self == '' || !format.qualifiedName().validate(self).hasValue()
+                            rule: self == '' || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              && self.indexOf('/') <= 253
                         operator:
                           description: How a toleration matches a taint.
                           enum:

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use windlass_tests::programs::{Background, documents, free_port, packaged};
+use windlass_tests::programs::{Background, built, documents, free_port};
 use windlass_tests::{eventually, pages, within};
 
 use super::node::{CHART, Cluster};
@@ -108,7 +108,7 @@ pub fn every_expression_has_data(cluster: &Cluster) {
     config["global"] = json!({"scrape_interval": "2s", "evaluation_interval": "2s"});
     cluster.write("prometheus.yml", &config.to_string());
     cluster.write("rules.yml", &rules.to_string());
-    let (program, port) = (packaged("prometheus", "prometheus"), free_port());
+    let (program, port) = (built("prometheus"), free_port());
     let flags = "--config.file=prometheus.yml --storage.tsdb.path=tsdb --log.level=warn";
     let command = format!(
         "exec {} {flags} --web.listen-address=127.0.0.1:{port}",

@@ -31,7 +31,7 @@ impl Cluster {
         let cluster = Self {
             fleet: Fleet::with_hub_controllers(name, members),
         };
-        let containerd = packaged("containerd", "containerd").with_file_name("");
+        let containerd = packaged("containerd").with_file_name("");
         cluster.run(&format!(
             "PATH={}:$PATH $REPO/hack/fleet node . {}",
             containerd.display(),

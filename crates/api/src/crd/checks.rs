@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use super::rules::push;
+use crate::cel::{is_label_value, is_qualified_name};
 
 /// A rule: where it stands, expression, message.
 type Row = (&'static str, &'static str, &'static str);
@@ -63,12 +64,15 @@ const PLACEMENT: [Row; 17] = [
     ),
     (
         TOLERATION,
-        "!has(self.key) || self.key == '' || !format.qualifiedName().validate(self.key).hasValue()",
+        concat!(
+            "!has(self.key) || self.key == '' || ",
+            is_qualified_name!("self.key")
+        ),
         "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'",
     ),
     (
         TOLERATION,
-        "!has(self.value) || !format.labelValue().validate(self.value).hasValue()",
+        concat!("!has(self.value) || ", is_label_value!("self.value")),
         "toleration value must be a label value: at most 63 letters, digits, '-', '_' and '.'",
     ),
     (
@@ -124,12 +128,12 @@ const PLACEMENT: [Row; 17] = [
 const MEMBER_CLUSTER: [Row; 3] = [
     (
         "/properties/spec/properties/taints/items",
-        "!format.qualifiedName().validate(self.key).hasValue()",
+        is_qualified_name!("self.key"),
         "taint key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'",
     ),
     (
         "/properties/spec/properties/taints/items",
-        "!has(self.value) || !format.labelValue().validate(self.value).hasValue()",
+        concat!("!has(self.value) || ", is_label_value!("self.value")),
         "taint value must be a label value: at most 63 letters, digits, '-', '_' and '.'",
     ),
     (

@@ -9,10 +9,13 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
+use crate::cel::{is_label_value, is_qualified_name};
+
 /// What a pod needs and may use.
+// A rule for all resources exceeds the cost limit of Kubernetes 1.30. The Deployment's validation checks the others.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[schemars(extend("x-kubernetes-validations" = [
-    {"rule": "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)",
+    {"rule": "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)",
      "message": "resources: a request must not be more than its limit"}]))]
 pub struct Resources {
     /// Maximum amount of each resource that a pod may use.
@@ -68,9 +71,9 @@ pub struct PodMetadata {
     /// Pod labels. Labels that the operator sets are not allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
-        {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue())",
+        {"rule": concat!("self.all(k, size(k) < 318 && ", is_qualified_name!("k"), ")"),
          "message": "podMetadata.labels: a key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"},
-        {"rule": "self.all(k, size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())",
+        {"rule": concat!("self.all(k, size(self[k]) < 64 && ", is_label_value!("self[k]"), ")"),
          "message": "podMetadata.labels: a value must be at most 63 letters, digits, '-', '_' and '.'"},
         {"rule": "!('app.kubernetes.io/name' in self || 'app.kubernetes.io/instance' in self || 'app.kubernetes.io/component' in self || 'app.kubernetes.io/managed-by' in self || 'pod-template-hash' in self) && !self.exists(k, k.startsWith('workloads.windlass.dev/'))",
          "message": "podMetadata.labels: app.kubernetes.io/name, instance, component and managed-by, pod-template-hash and workloads.windlass.dev/* are set by the operator"}]))]
@@ -78,7 +81,7 @@ pub struct PodMetadata {
     /// Pod annotations. Annotations that the operator sets are not allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
-        {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k.lowerAscii()).hasValue())",
+        {"rule": concat!("self.all(k, size(k) < 318 && ", is_qualified_name!("k.lowerAscii()"), ")"),
          "message": "podMetadata.annotations: a key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"},
         {"rule": "!self.exists(k, k.startsWith('workloads.windlass.dev/'))",
          "message": "podMetadata.annotations: workloads.windlass.dev/* are set by the operator"}]))]
@@ -93,7 +96,7 @@ pub struct Scheduling {
     /// Labels that a node must have.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
-        {"rule": "self.all(k, size(k) < 318 && !format.qualifiedName().validate(k).hasValue() && size(self[k]) < 64 && !format.labelValue().validate(self[k]).hasValue())",
+        {"rule": concat!("self.all(k, size(k) < 318 && ", is_qualified_name!("k"), " && size(self[k]) < 64 && ", is_label_value!("self[k]"), ")"),
          "message": "nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, '-', '_' and '.'"}]))]
     pub node_selector: Option<BTreeMap<String, String>>,
     /// Taints that the pods tolerate.
@@ -117,7 +120,7 @@ pub struct Toleration {
     /// Key of the taint. If unset, operator `Exists` matches every taint.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 317), extend("x-kubernetes-validations" = [
-        {"rule": "self == '' || !format.qualifiedName().validate(self).hasValue()",
+        {"rule": concat!("self == '' || ", is_qualified_name!("self")),
          "message": "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"}]))]
     pub key: Option<String>,
     /// How key and value are compared; absent means Equal.
