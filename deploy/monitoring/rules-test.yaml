@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No hub leads, so nothing is rolled out and statuses are stale.
+              summary: No hub is the leader, so nothing is rolled out and statuses are stale.
               runbook_url: docs/monitoring.md#windlassnoleader
   - interval: 1m
     input_series:
@@ -29,7 +29,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, queue: bindings}
             exp_annotations:
-              summary: The hub does not keep up with its queue of bindings.
+              summary: The hub is not keeping up with its queue of bindings.
               runbook_url: docs/monitoring.md#windlassqueuebacklog
   - interval: 1m
     input_series:

@@ -27,14 +27,14 @@ spec:
           for: 2m
           labels: {severity: critical}
           annotations:
-            summary: No hub leads, so nothing is rolled out and statuses are stale.
+            summary: No hub is the leader, so nothing is rolled out and statuses are stale.
             runbook_url: docs/monitoring.md#windlassnoleader
         - alert: WindlassQueueBacklog
           expr: max by (queue) (windlass_queue_depth) > 100
           for: 15m
           labels: {severity: warning}
           annotations:
-            summary: The hub does not keep up with its queue of {{ $labels.queue }}.
+            summary: The hub is not keeping up with its queue of {{ $labels.queue }}.
             runbook_url: docs/monitoring.md#windlassqueuebacklog
         - alert: WindlassReconcileErrors
           expr: actor:windlass_reconcile_errors:rate5m / actor:windlass_reconciles:rate5m > 0.25

@@ -205,7 +205,10 @@ impl Fleet {
         input: Option<&str>,
     ) -> Result<String, String> {
         if self.simulated.is_none() {
-            return run(self.command(name, args), input);
+            // Older versions of kubectl take YAML that starts with a brace for JSON.
+            let is_flow = |text: &&str| text.trim_start().starts_with("{apiVersion");
+            let marked = input.filter(is_flow).map(|text| format!("---\n{text}"));
+            return run(self.command(name, args), marked.as_deref().or(input));
         }
         self.as_kubectl(name, args, input)
     }

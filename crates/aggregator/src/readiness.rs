@@ -6,7 +6,8 @@
 //! | the selectors are invalid | False | Stalled |
 //! | a cluster has timed out on the version that the status describes | False | Stalled |
 //! | a condition from Scheduled to Available (or DiffReported) is not True | False | Reconciling |
-//! | all of them are True, or no cluster is selected | True | |
+//! | no cluster is selected, and `numberOfClusters` is not 0 | False | Reconciling |
+//! | otherwise | True | |
 
 use jiff::Timestamp;
 use windlass_api::Condition;
@@ -98,7 +99,15 @@ impl Readiness {
             );
         };
         let with = |state| Self::new(state, &decisive.reason, &decisive.message);
-        if is_true(decisive) {
+        let wanted = placement
+            .spec
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.number_of_clusters);
+        if is_true(decisive) && chain.count() == 1 && wanted != Some(0) {
+            let message = "No cluster is selected; windlass plan shows why";
+            Self::new(State::Reconciling, "NoClusterSelected", message)
+        } else if is_true(decisive) {
             with(State::Ready)
         } else if decisive.reason == Reason::InvalidResourceSelectors.as_str() {
             with(State::Stalled)
@@ -223,7 +232,7 @@ mod tests {
             (failing, None, InProgress, "B"),
             (failing, Some("4"), InProgress, "B"),
             (failing, Some("5"), Failed, "Timeout"),
-            ("Scheduled=True/A/2", None, Current, "A"),
+            ("Scheduled=True/A/2", None, InProgress, "NoClusterSelected"),
             (
                 "Scheduled=True/A/2 DiffReported=True/B/2 StatusSynced=False/C/2",
                 None,

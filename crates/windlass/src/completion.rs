@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Arg, Command};
-use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
+use clap_complete::env::{EnvCompleter, Fish, Zsh};
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{ApiResource, DynamicObject};
@@ -21,6 +21,21 @@ use crate::{connection, members};
 const VARIABLE: &str = "WINDLASS_COMPLETE";
 /// kubectl runs a program of this name to complete the arguments of the plugin.
 const FOR_KUBECTL: &str = "kubectl_complete-windlass";
+/// Bash splits words at `=`, `:` and `@`, which names of contexts contain, and the library's script doesn't join them.
+/// This one splits the line itself, and asks in fish's format: one candidate per line.
+const BASH: &str = r#"_windlass() {
+  local line=${COMP_LINE:0:COMP_POINT} words candidate
+  read -ra words <<<"$line"
+  [[ $line != *' ' ]] || words+=('')
+  local typed=${words[${#words[@]} - 1]%"$2"}
+  COMPREPLY=()
+  while IFS=$'\t' read -r candidate _; do
+    COMPREPLY+=("${candidate#"$typed"}")
+  done < <(WINDLASS_COMPLETE=fish PROGRAM -- "${words[@]}" 2>/dev/null)
+  [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace
+}
+complete -o default -F _windlass PROGRAM
+"#;
 /// How long a Tab can block the shell.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -43,7 +58,7 @@ enum Shell {
 
 pub fn run(args: &Args) -> Result<(), Failure> {
     let shell: &dyn EnvCompleter = match args.shell {
-        Shell::Bash => &Bash,
+        Shell::Bash => return cli::print(&BASH.replace("PROGRAM", &cli::program())),
         Shell::Zsh => &Zsh,
         Shell::Fish => &Fish,
     };
@@ -54,6 +69,15 @@ pub fn run(args: &Args) -> Result<(), Failure> {
 
 /// If a shell or kubectl asks for candidates, prints them and exits.
 pub fn answer(command: fn() -> Command) {
+    // These flags may come before the command.
+    let flag = |name: &'static str| Arg::new(name).long(name);
+    let command = || {
+        command().args([
+            flag("context"),
+            flag("kubeconfig"),
+            flag("namespace").short('n'),
+        ])
+    };
     CompleteEnv::with_factory(|| with_names(command()))
         .var(VARIABLE)
         .complete();
@@ -183,12 +207,7 @@ impl Names {
 
 /// The value of a flag in an unfinished command line.
 fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
-    // Bash splits words at these characters. The contexts of EKS and AKS contain them.
-    let mut line = words.join("\n");
-    for separator in ["=", ":", "@"] {
-        line = line.replace(&format!("\n{separator}\n"), separator);
-    }
-    let mut words = line.lines();
+    let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         let (flag, value) = word
             .split_once('=')
@@ -208,11 +227,10 @@ fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_flag_is_found_however_the_shell_splits_it() {
+    fn a_flag_is_found_in_both_forms() {
         for (line, expected) in [
             ("status --context hub w", Some("hub")),
             ("status --context='hub' w", Some("hub")),
-            ("status --context = arn : aws : eks w", Some("arn:aws:eks")),
             ("status --member-context a --context", None),
         ] {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();

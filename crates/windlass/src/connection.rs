@@ -47,7 +47,7 @@ pub struct HubConnection {
 
 impl HubConnection {
     pub fn files(&self) -> Files {
-        // Otherwise, `status` and `leave` could talk to different hubs in the same shell.
+        // A user who has pointed `status` at a hub with this variable expects `leave` to use it, too.
         let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
         files(
             self.hub_kubeconfig.clone().or_else(shared).as_deref(),

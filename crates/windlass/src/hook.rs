@@ -5,7 +5,7 @@ mod kubefleet;
 
 use std::time::Duration;
 
-use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use windlass_api::names::HUB_NAMESPACE;
@@ -17,6 +17,8 @@ use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::Connection;
 use crate::{follow, members};
 
+/// The name of the hub's Deployment and Lease.
+const HUB: &str = windlass_hub::FIELD_MANAGER;
 /// How long one step can wait. Helm gives a hook five minutes by default.
 const TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -42,20 +44,14 @@ enum Command {
     },
     /// Check that the CRDs are current and that a hub leads.
     Test(Connection),
-    /// Remove the hub's finalizers, after the hub is deleted. Nothing changes on member clusters.
-    Uninstall {
-        /// Start this Deployment of KubeFleet again, if it still exists, and keep the finalizers that it uses.
-        #[arg(long, value_name = "DEPLOYMENT")]
-        hand_back: Option<String>,
-        #[command(flatten)]
-        connection: Connection,
-    },
+    /// After the hub is deleted, remove its finalizers, or start KubeFleet's hub again. Members don't change.
+    Uninstall(Connection),
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     let (Command::TakeOver { connection, .. }
     | Command::Test(connection)
-    | Command::Uninstall { connection, .. }) = &args.command;
+    | Command::Uninstall(connection)) = &args.command;
     let hub = Writer::new(
         cli::client(connection.files().read()?).await?,
         "windlass-hook",
@@ -65,40 +61,62 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             deployment, flags, ..
         } => kubefleet::stop(&hub, &deployment, &flags).await,
         Command::Test(_) => test(&hub).await,
-        Command::Uninstall { hand_back, .. } => {
-            // A running hub would add its finalizers again.
-            wait_for_end_of_pods(&hub, "app.kubernetes.io/name=windlass-hub").await?;
-            if let Some(name) = hand_back
-                && kubefleet::read(&hub, &name).await?.is_some()
-            {
-                finalizers::remove(&hub, Successor::KubeFleet).await?;
-                return kubefleet::start(&hub, &name).await;
-            }
-            finalizers::remove(&hub, Successor::None).await
-        }
+        Command::Uninstall(_) => uninstall(&hub).await,
     }
+}
+
+async fn uninstall(hub: &Writer) -> Result<(), Failure> {
+    // A running hub would add its finalizers again. Only its Lease shows a hub outside the cluster.
+    wait_for_end_of_pods(hub, "app.kubernetes.io/name=windlass-hub").await?;
+    let expired = follow::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
+        Ok((!is_held(hub, HUB).await?).then_some(()))
+    });
+    expired
+        .await?
+        .ok_or("a hub still holds the Lease fleet-system/windlass-hub; stop it first")?;
+    if let Some(name) = kubefleet::stopped(hub).await? {
+        finalizers::remove(hub, Successor::KubeFleet).await?;
+        return kubefleet::start(hub, &name).await;
+    }
+    // After a failed takeover, KubeFleet's hub is still running.
+    let successor = if is_held(hub, kubefleet::LEASE).await? {
+        Successor::KubeFleet
+    } else {
+        Successor::None
+    };
+    finalizers::remove(hub, successor).await
+}
+
+async fn lease(hub: &Writer, name: &str) -> Result<LeaseSpec, Failure> {
+    let lease = hub.get::<Lease>(Some(HUB_NAMESPACE), name).await;
+    let lease = lease.map_err(|error| api_failure(&format!("reading Lease {name}"), &error))?;
+    Ok(lease.and_then(|lease| lease.spec).unwrap_or_default())
+}
+
+async fn is_held(hub: &Writer, name: &str) -> Result<bool, Failure> {
+    let lease = lease(hub, name).await?;
+    let lasts = i64::from(lease.lease_duration_seconds.unwrap_or_default());
+    Ok(lease
+        .holder_identity
+        .is_some_and(|holder| !holder.is_empty())
+        && lease
+            .renew_time
+            .is_some_and(|time| clock::now().duration_since(time.0).as_secs() <= lasts))
 }
 
 async fn test(hub: &Writer) -> Result<(), Failure> {
     installed::check(hub).await?;
     // Compare two renewals, because the clocks of two nodes may differ.
-    let read = async || {
-        let lease = hub
-            .get::<Lease>(Some(HUB_NAMESPACE), windlass_hub::FIELD_MANAGER)
-            .await;
-        let lease = lease.map_err(|error| api_failure("reading the Lease", &error))?;
-        Ok::<_, Failure>(lease.and_then(|lease| lease.spec).unwrap_or_default())
-    };
-    let first = read().await?.renew_time;
+    let first = lease(hub, HUB).await?.renew_time;
     let leader = follow::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
-        let lease = read().await?;
+        let lease = lease(hub, HUB).await?;
         Ok(lease
             .holder_identity
             .filter(|holder| !holder.is_empty() && lease.renew_time != first))
     });
     let leader = leader
         .await?
-        .ok_or("no hub leads; run kubectl -n fleet-system logs deploy/windlass-hub")?;
+        .ok_or("no hub is the leader; run kubectl -n fleet-system logs deploy/windlass-hub")?;
     print_line(&format!("the CRDs are current, and {leader} leads"));
     Ok(())
 }
@@ -119,7 +137,8 @@ async fn wait_for_end_of_pods(hub: &Writer, selector: &str) -> Result<(), Failur
         Ok(pods.iter().all(has_ended).then_some(()))
     });
     let late = || {
-        format!("a hub still runs; see kubectl -n {HUB_NAMESPACE} get pods -l {selector}").into()
+        format!("a hub is still running; see kubectl -n {HUB_NAMESPACE} get pods -l {selector}")
+            .into()
     };
     ended.await?.ok_or_else(late)
 }

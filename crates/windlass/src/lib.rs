@@ -139,7 +139,16 @@ fn command_first(mut args: Vec<OsString>) -> Vec<OsString> {
         let (flag, length) = word
             .split_once('=')
             .map_or((word, 2), |(flag, _)| (flag, 1));
-        if ["--kubeconfig", "--context", "--namespace", "-n"].contains(&flag) {
+        if [
+            "--kubeconfig",
+            "--context",
+            "--hub-kubeconfig",
+            "--hub-context",
+            "--namespace",
+            "-n",
+        ]
+        .contains(&flag)
+        {
             command += length;
             continue;
         }

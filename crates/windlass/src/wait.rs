@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use futures::TryStreamExt;
+use futures::stream::FuturesUnordered;
 use kube::Client;
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
@@ -65,7 +67,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
     let hub = cli::client(args.connection.files().read()?).await?;
     let until = clock::monotonic() + args.timeout;
-    for key in keys {
+    let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
         let mut last = waiting("The API server has not answered");
         let waited =
             tokio::time::timeout_at(until, until_settled(&hub, &key, filter.as_ref(), &mut last))
@@ -75,7 +77,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         let (code, problem) = match last.state {
             State::Ready => {
                 cli::print_line(&format!("{name} is ready: {why}"));
-                continue;
+                return Ok(());
             }
             State::Stalled => (STALLED, "is stalled".to_owned()),
             State::Reconciling => (
@@ -83,13 +85,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
                 format!("is not ready after {} s", args.timeout.as_secs()),
             ),
         };
-        return Err(Exit {
+        Err(Exit {
             code,
             cause: Some(format!("{name} {problem}: {why}").into()),
         }
-        .into());
-    }
-    Ok(())
+        .into())
+    };
+    let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();
+    all.try_collect().await
 }
 
 /// Updates `last` until it is Ready or Stalled. Without a filter, it reads only the status.

@@ -515,7 +515,7 @@ spec:
     - alert: WindlassNoLeader
       annotations:
         runbook_url: docs/monitoring.md#windlassnoleader
-        summary: No hub leads, so nothing is rolled out and statuses are stale.
+        summary: No hub is the leader, so nothing is rolled out and statuses are stale.
       expr: (sum(windlass_leader{job="fleet-system/windlass-hub"}) or vector(0)) <
         1
       for: 2m
@@ -524,7 +524,7 @@ spec:
     - alert: WindlassQueueBacklog
       annotations:
         runbook_url: docs/monitoring.md#windlassqueuebacklog
-        summary: The hub does not keep up with its queue of {{ $labels.queue }}.
+        summary: The hub is not keeping up with its queue of {{ $labels.queue }}.
       expr: max by (queue) (windlass_queue_depth) > 100
       for: 15m
       labels:

@@ -9,8 +9,12 @@
 {{- if and .Values.rbac.readRules (not (get .Values.flags "allowed-propagating-apis")) }}
 {{- fail "rbac.readRules needs the same kinds in flags.allowed-propagating-apis" }}
 {{- end }}
-{{- with .Values.kubefleet }}
-{{- if and (not .takeOver) (lookup "apps/v1" "Deployment" "fleet-system" .deployment | dig "spec" "replicas" 0) }}
-{{- fail "KubeFleet's hub runs in this cluster; to replace it, set kubefleet.takeOver=true (docs/move-from-kubefleet.md)" }}
+{{- $kubefleet := .Values.kubefleet }}
+{{- range (lookup "apps/v1" "Deployment" "fleet-system" "").items }}
+{{- $name := .metadata.name }}
+{{- /* KubeFleet's chart gives the container this name, whatever the release is called. */}}
+{{- $isKubeFleet := or (eq $name $kubefleet.deployment) (eq (first .spec.template.spec.containers).name "hub-agent") }}
+{{- if and $isKubeFleet .spec.replicas (not (and $kubefleet.takeOver (eq $name $kubefleet.deployment))) }}
+{{- fail (printf "KubeFleet's hub is running; to replace it, set kubefleet.takeOver=true,kubefleet.deployment=%s (docs/move-from-kubefleet.md)" $name) }}
 {{- end }}
 {{- end }}

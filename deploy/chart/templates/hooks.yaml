@@ -2,12 +2,13 @@
 {{- $kubefleet := .Values.kubefleet }}
 {{- if $kubefleet.takeOver }}
 - name: take-over
-  # An upgrade runs it too, because that is how users repeat a failed installation.
-  events: pre-install,pre-upgrade
+  # An upgrade can repeat a failed installation, and a rollback can undo an uninstall.
+  events: pre-install,pre-upgrade,pre-rollback
   args: {{ concat (list "--deployment" $kubefleet.deployment "--") (include "windlass.flags" . | fromJsonArray) | toJson }}
   Role:
     - {apiGroups: [""], resources: [pods], verbs: [list]}
     - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ quote $kubefleet.deployment }}], verbs: [get, update]}
+    - {apiGroups: [apps], resources: [deployments], resourceNames: [windlass-hub], verbs: [get]}
     - {apiGroups: [windlass.dev], resources: [guardrails], verbs: [bypass]}
   ClusterRole:
     - apiGroups: [admissionregistration.k8s.io]
@@ -29,12 +30,12 @@
 
 - name: uninstall
   events: post-delete
-  args: [{{ if $kubefleet.takeOver }}--hand-back, {{ quote $kubefleet.deployment }}{{ end }}]
+  args: []
   Role:
     - {apiGroups: [""], resources: [pods], verbs: [list]}
-    {{- if $kubefleet.takeOver }}
+    - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get]}
+    - {apiGroups: [apps], resources: [deployments], verbs: [list]}
     - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ quote $kubefleet.deployment }}], verbs: [get, update]}
-    {{- end }}
   ClusterRole:
     # It deletes only objects that are already being deleted, to orphan their dependents.
     - apiGroups: [placement.kubernetes-fleet.io, cluster.kubernetes-fleet.io, addons.windlass.dev]

@@ -11,7 +11,7 @@
     {{- /* The hub always runs in fleet-system. The namespace outlives the release, because it has the members' credentials. */}}
     {{- if eq $.Release.Namespace .metadata.name }}{{ continue }}{{ end }}
     {{- $_ := set .metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
-    {{- if $.Values.hostNetwork }}{{ $_ := unset .metadata "labels" }}{{ end }}
+    {{- if or $.Values.hostNetwork $.Values.kubefleet.takeOver }}{{ $_ := unset .metadata "labels" }}{{ end }}
   {{- else if eq .kind "Deployment" }}
     {{- $_ := set .spec "template" $pod }}
     {{- $_ := set .spec "replicas" $.Values.replicas }}

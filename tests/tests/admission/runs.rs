@@ -298,6 +298,17 @@ pub fn who_approved(fleet: &Fleet) {
     assert!(unnamed.contains("nobody has approved"), "{unnamed}");
     unrecorded(fleet, &approved, &says);
 
+    let version: serde_json::Value =
+        serde_json::from_str(&fleet.kubectl("hub", "get --raw /version")).unwrap();
+    if version["minor"].as_str().unwrap() < "36" {
+        // The suite `cli` checks that the hub reports this.
+        assert!(
+            fleet
+                .try_kubectl("hub", "get mutatingadmissionpolicies", None)
+                .is_err()
+        );
+        return;
+    }
     fleet.kubectl("hub", &format!("apply -k {}", manifest("approvers")));
     new_request(fleet, "probe");
     eventually("approvers are recorded", || {

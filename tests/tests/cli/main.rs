@@ -151,7 +151,7 @@ fn lists_can_be_watched(fleet: &Fleet) {
     let shows = |part: &str| {
         eventually(part, || {
             run(fleet, "touch watched; tr -s ' ' <watched").contains(part)
-        })
+        });
     };
     let _all = [
         "status -w",
@@ -175,7 +175,8 @@ fn lists_can_be_watched(fleet: &Fleet) {
 
 fn names_are_completed(fleet: &Fleet) {
     for (words, expected) in [
-        ("wa", "wait"),
+        ("--context a:b wa", "wait"),
+        ("status --kubeconfig=all.kubeconfig --context=h", "hub"),
         ("status w", "web"),
         ("leave m", "member-1 member-2"),
         ("run approve w", "web-1"),
@@ -188,8 +189,8 @@ fn names_are_completed(fleet: &Fleet) {
         ("wait --kubeconfig all.kubeconfig w", ""),
     ] {
         let tab = format!(
-            "source <(windlass completion bash); COMP_WORDS=(windlass {words}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
-             _clap_complete_windlass windlass ${{COMP_WORDS[-1]}} 2>&1; echo ${{COMPREPLY[@]}}"
+            "source <(windlass completion bash); COMP_LINE='windlass {words}'; COMP_POINT=${{#COMP_LINE}}
+             _windlass windlass ${{COMP_LINE##*[ =:]}}; echo ${{COMPREPLY[@]}}"
         );
         assert_eq!(run(fleet, &tab).trim(), expected, "{words}");
     }

@@ -28,6 +28,14 @@ fn kstatus(fleet: &Fleet) -> Status {
     kstatus::compute(&object, clock::now()).status
 }
 
+fn reason(fleet: &Fleet) -> String {
+    fleet.get(
+        "hub",
+        "crp web",
+        r#"{.status.conditions[?(@.type=="Ready")].reason}"#,
+    )
+}
+
 /// After `windlass wait`, nothing is left to wait for.
 pub fn arrives(fleet: &Fleet, word: &str) {
     expect(fleet, WAIT, 0, "web is ready");
@@ -79,6 +87,13 @@ pub fn only_the_applied_version_counts(fleet: &mut Fleet) {
     );
     expect(fleet, WAIT, 4, "Typo");
     assert_eq!(kstatus(fleet), Status::Failed);
+    edit(
+        fleet,
+        r#"{"resourceSelectors":[{"group":"","version":"v1","kind":"Namespace","name":"typo"}]}"#,
+    );
+    eventually("an empty selection is not ready", || {
+        reason(fleet) == "NoResourceSelected"
+    });
     expect(fleet, apply, 0, "io/web configured");
     arrives(fleet, "hello");
     // The hub spaces out the snapshots of quick changes.
@@ -99,11 +114,7 @@ pub fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
     expect(fleet, WAIT, 0, "is ready");
     greet(fleet, "staged");
     eventually("the new version is pending", || {
-        fleet.get(
-            "hub",
-            "crp web",
-            r#"{.status.conditions[?(@.type=="Ready")].reason}"#,
-        ) == "RolloutPending"
+        reason(fleet) == "RolloutPending"
     });
     assert_eq!(kstatus(fleet), Status::InProgress);
     expect(fleet, GIVE_UP, 3, "Waiting for an update run");

@@ -26,7 +26,7 @@ spec:
       hostNetwork: true
       tolerations: [{key: hub}]
       terminationGracePeriodSeconds: 2
-      containers: [{name: hub, image: 'localhost/sandbox:1', imagePullPolicy: Never, args: [--enable-workload=false]}]
+      containers: [{name: hub-agent, image: 'localhost/sandbox:1', imagePullPolicy: Never, args: [--enable-workload=false]}]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -55,7 +55,9 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
     let take_over = documented("helm upgrade").replace("windlass deploy/chart", CHART)
         + " --set image.registry=";
 
-    let refused = cluster.run(&format!("! helm install {CHART} 2>&1"));
+    let refused = cluster.run(&format!(
+        "! helm install {CHART} --set kubefleet.deployment=other 2>&1"
+    ));
     assert!(refused.contains("set kubefleet.takeOver=true"), "{refused}");
     cluster.run(&format!("! {take_over} --set flags.enable-workload=true"));
     let why = cluster.get(
@@ -68,7 +70,7 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
     cluster.run(&take_over);
     assert_eq!(replicas(), "0");
     cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
-    cluster.run(documented("windlass status"));
+    println!("{}", cluster.run(documented("windlass status")));
     assert_eq!(changes(&before, &delivered(&cluster)), [""; 0]);
 
     let agents = Agents::start(&cluster.fleet);
@@ -77,6 +79,10 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
     let changed = delivered(&cluster);
     assert_ne!(changed, before);
 
+    // Later upgrades can change any flag, and don't lose the way back.
+    cluster.run(&format!(
+        "{take_over} --set flags.skipped-propagating-namespaces=unused; helm upgrade {CHART}"
+    ));
     cluster.run(documented("helm uninstall"));
     assert_eq!(replicas(), "2");
     cluster.run(super::ROLLED_OUT);

@@ -7,8 +7,10 @@
 //! | any other | its objects are compared, in any order and parts. In a snapshot by earlier rules, an object may also have the form of those rules |
 //!
 //! The replicas of a workload with a selected autoscaler don't count. The autoscaler also sets them on the hub, and
-//! clusters don't apply them.
+//! clusters don't apply them. Neither does `creationTimestamp: null`, which API servers before Kubernetes 1.34 add to
+//! templates. Otherwise, an upgrade of the hub cluster would create a new version of every workload.
 
+use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
@@ -49,6 +51,8 @@ enum Held {
 
 struct HeldObject {
     digest: Digest,
+    /// See [`normalized`].
+    normalized: Digest,
     /// The digest of the object without its replicas, if it has any.
     unscaled: Option<Digest>,
 }
@@ -60,7 +64,8 @@ impl Held {
             let manifest = Manifest::of_snapshot(object);
             let held = HeldObject {
                 digest: manifest.digest,
-                unscaled: without_replicas(&manifest.object),
+                normalized: normalized(&manifest).digest,
+                unscaled: without_replicas(&normalized(&manifest).object),
             };
             (manifest.id, held)
         });
@@ -87,7 +92,8 @@ impl Held {
                     None => continue,
                 }
             };
-            let is_same = held.digest == manifest.digest
+            let manifest = normalized(manifest);
+            let is_same = held.normalized == manifest.digest
                 || Some(held.digest) == by_rules
                 || (held.unscaled.is_some()
                     && scaled.contains(&manifest.id.any_version())
@@ -101,6 +107,34 @@ impl Held {
     }
 }
 
+/// The manifest without `creationTimestamp: null` in its templates.
+fn normalized(manifest: &Manifest) -> Cow<'_, Manifest> {
+    fn strip(value: &mut Value) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(strip),
+            Value::Object(fields) => fields.retain(|name, field| {
+                strip(field);
+                name != "creationTimestamp" || !field.is_null()
+            }),
+            _ => {}
+        }
+    }
+    let is_old = ["/spec/template", "/spec/jobTemplate", "/template"]
+        .iter()
+        .any(|path| {
+            let template = manifest.object.pointer(path);
+            template.is_some_and(|template| {
+                template["metadata"].get("creationTimestamp") == Some(&Value::Null)
+            })
+        });
+    if !is_old {
+        return Cow::Borrowed(manifest);
+    }
+    let mut object = Value::clone(&manifest.object);
+    strip(&mut object);
+    Cow::Owned(Manifest::of_snapshot(object))
+}
+
 /// The workloads that the autoscalers in a selection scale.
 fn scaled(selection: &Selection) -> HashSet<ManifestId> {
     ignored::scaled(selection.manifests.iter().map(|manifest| &**manifest))
@@ -111,6 +145,7 @@ fn contents(selection: &Selection) -> Digest {
     let scaled = scaled(selection);
     let mut all = String::new();
     for manifest in &selection.manifests {
+        let manifest = normalized(manifest);
         let unscaled = scaled
             .contains(&manifest.id.any_version())
             .then(|| without_replicas(&manifest.object));
@@ -210,4 +245,24 @@ fn earlier(selection: &Selection) -> Digest {
                 false => manifest.digest,
             }),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_workload_is_the_same_on_every_kubernetes_version() {
+        let digest = |metadata: Value| {
+            let template = json!({"metadata": metadata});
+            let object = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a"},
+                "spec": {"template": template, "volumeClaimTemplates": [template]}});
+            normalized(&Manifest::of_snapshot(object)).digest
+        };
+        let old = digest(json!({"name": "a", "creationTimestamp": null}));
+        assert_eq!(old, digest(json!({"name": "a"})));
+        assert_ne!(old, digest(json!({"name": "b", "creationTimestamp": null})));
+    }
 }

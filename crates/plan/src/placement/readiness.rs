@@ -32,6 +32,10 @@ pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) 
         let message = "The selected resources have changed; waiting for their snapshot";
         return Readiness::new(State::Reconciling, "SnapshotPending", message);
     }
+    if picture.manifests.is_empty() {
+        let message = "The resource selectors match no object on the hub";
+        return Readiness::new(State::Reconciling, "NoResourceSelected", message);
+    }
     if picture.is_external() && needs_run(picture, latest) {
         let message = format!(
             "Waiting for an update run to roll out index {} and the current overrides",

@@ -6,15 +6,18 @@ use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
 };
 use k8s_openapi::api::apps::v1::Deployment;
-use kube::ResourceExt;
 use kube::api::ApiResource;
 use kube::core::Selector;
+use kube::{Api, ResourceExt};
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
-use super::wait_for_end_of_pods;
+use super::{HUB, POLL_INTERVAL, TIMEOUT, wait_for_end_of_pods};
 use crate::cli::{self, Failure, api_failure, print_line};
+use crate::{follow, members};
 
+/// The Lease of KubeFleet's hub.
+pub const LEASE: &str = "136224848560.hub.fleet.azure.com";
 /// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
 const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
 const WORKLOAD_FLAG: &str = "enable-workload";
@@ -26,15 +29,23 @@ const SELECTION_FLAGS: [&str; 4] = [
     WORKLOAD_FLAG,
 ];
 
-pub async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
+async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
     let found = hub.get(Some(HUB_NAMESPACE), name).await;
     found.map_err(|error| api_failure(&format!("reading Deployment {name}"), &error))
 }
 
 /// `flags` are those of the hub that takes over.
 pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
-    let spec = read(hub, name).await?.and_then(|deployment| deployment.spec).ok_or_else(|| {
-        format!("there is no Deployment {HUB_NAMESPACE}/{name}; set the chart's value kubefleet.deployment")
+    let spec = read(hub, name)
+        .await?
+        .and_then(|deployment| deployment.spec);
+    // Upgrades after the takeover may change flags, and the user may have deleted KubeFleet.
+    if spec.as_ref().is_none_or(|spec| spec.replicas == Some(0)) && read(hub, HUB).await?.is_some()
+    {
+        return Ok(());
+    }
+    let spec = spec.ok_or_else(|| {
+        format!("there is no Deployment {HUB_NAMESPACE}/{name}; set kubefleet.deployment in the chart, or --deployment")
     })?;
     let containers = spec
         .template
@@ -54,10 +65,10 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
             .replace(0)
             .unwrap_or(1);
         // After an interruption, the annotation already has the right number.
-        if replicas > 0 {
-            cli::annotate(deployment, REPLICAS, &replicas.to_string());
+        if replicas > 0 || !deployment.annotations().contains_key(REPLICAS) {
+            cli::annotate(deployment, REPLICAS, &replicas.max(1).to_string());
         }
-        replicas > 0
+        true
     })
     .await?;
     // A webhook without its server rejects requests, which may include the deletion of these Pods. A hub that is
@@ -71,17 +82,40 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
     Ok(())
 }
 
-/// KubeFleet's hub creates its webhooks when it starts.
+/// The name of the Deployment that [`stop`] has stopped.
+pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
+    let api: Api<Deployment> = Api::namespaced(hub.client().clone(), HUB_NAMESPACE);
+    let all = members::list_metadata(&api)
+        .await
+        .map_err(|error| api_failure("listing Deployments", &error))?;
+    Ok(all
+        .iter()
+        .find(|found| found.annotations().contains_key(REPLICAS))
+        .map(ResourceExt::name_any))
+}
+
+/// The annotation stays, so that a repeated hook still hands back. KubeFleet's hub creates its webhooks itself.
 pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     edit(hub, name, |deployment| {
-        let before = deployment.annotations_mut().remove(REPLICAS);
-        let replicas = &mut deployment.spec.get_or_insert_default().replicas;
-        if *replicas == Some(0) {
-            *replicas = Some(before.and_then(|number| number.parse().ok()).unwrap_or(1));
-        }
+        let before = deployment
+            .annotations()
+            .get(REPLICAS)
+            .and_then(|number| number.parse().ok());
+        deployment.spec.get_or_insert_default().replicas = before.or(Some(1));
         true
     })
     .await?;
+    let ready = follow::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
+        Ok(read(hub, name)
+            .await?
+            .and_then(|found| found.status?.ready_replicas)
+            .filter(|count| *count > 0))
+    });
+    ready.await?.ok_or_else(|| {
+        format!(
+            "KubeFleet's hub is not ready; run kubectl -n {HUB_NAMESPACE} describe deploy {name}"
+        )
+    })?;
     print_line(&format!("started Deployment {name}"));
     Ok(())
 }
@@ -123,7 +157,7 @@ fn check_flags(theirs: &[String], ours: &[String]) -> Result<(), String> {
         if expected.split(';').collect::<BTreeSet<_>>() != given.split(';').collect() {
             return Err(format!(
                 "KubeFleet's hub has --{flag}={expected:?}, but Windlass would have {given:?} and place other \
-                 objects; set the chart's value flags.{flag}. Nothing was changed"
+                 objects; set the same value (in the chart: flags.{flag}). Nothing was changed"
             ));
         }
     }
