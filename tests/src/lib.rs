@@ -206,7 +206,9 @@ impl Fleet {
     ) -> Result<String, String> {
         if self.simulated.is_none() {
             // Older versions of kubectl take YAML that starts with a brace for JSON.
-            let is_flow = |text: &&str| text.trim_start().starts_with("{apiVersion");
+            let is_flow = |text: &&str| {
+                text.trim_start().starts_with('{') && text.parse::<serde_json::Value>().is_err()
+            };
             let marked = input.filter(is_flow).map(|text| format!("---\n{text}"));
             return run(self.command(name, args), marked.as_deref().or(input));
         }
