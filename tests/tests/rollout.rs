@@ -365,7 +365,7 @@ fn is_stuck(fleet: &Fleet, old: u32, new: u32, moved: usize) {
     let types = of_placement(fleet, "roll", "{.status.conditions[*].type}");
     assert_eq!(
         types,
-        "ClusterResourcePlacementScheduled ClusterResourcePlacementRolloutStarted"
+        "ClusterResourcePlacementScheduled ClusterResourcePlacementRolloutStarted Ready Reconciling"
     );
     assert_eq!(with_version(fleet, new).len(), moved);
     assert_eq!(with_version(fleet, old).len(), MEMBERS.len() - moved);

@@ -70,7 +70,13 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
     cluster.run(&take_over);
     assert_eq!(replicas(), "0");
     cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
-    println!("{}", cluster.run(documented("windlass status")));
+    let status = cluster.run(documented("windlass status"));
+    for placement in ["bank", "blog", "shop", "team-a/team-settings"] {
+        assert!(
+            status.contains(documented(placement).trim_end_matches("4d")),
+            "{status}"
+        );
+    }
     assert_eq!(changes(&before, &delivered(&cluster)), [""; 0]);
 
     let agents = Agents::start(&cluster.fleet);

@@ -58,7 +58,6 @@ impl Play {
             return;
         };
         self.net.note(|| "the hub is restored".to_owned());
-        self.invariants.restored();
         self.note_unrecorded();
         self.is_replaced = true;
         self.replace(HUB, &saved).await;
@@ -95,6 +94,9 @@ impl Play {
         let server = self.fleet.server(name);
         server.set_up(false);
         clock::sleep(SETTING_UP).await;
+        if name == HUB {
+            self.invariants.restored();
+        }
         server.restore(backup);
         server.set_up(true);
     }
@@ -109,7 +111,6 @@ impl Play {
                 all.len()
             )
         });
-        self.invariants.restored();
         self.note_unrecorded();
         self.is_replaced = true;
         self.replace(HUB, &self.empty).await;

@@ -105,7 +105,6 @@ fn a_hub_that_is_restored_during_a_rollout_asks_the_clusters_first() {
             play.apps[0].members(&play.fleet).len() == 2
         })
         .await;
-        play.invariants.restored();
         play.replace(HUB, &saved).await;
         write(&play);
         let ended = play.ending().await;
