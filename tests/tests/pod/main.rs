@@ -44,7 +44,7 @@ fn roll_out(cluster: &Cluster, word: &str) {
 
 /// It changes if the app on a member is changed or recreated.
 fn app(cluster: &Cluster) -> String {
-    cluster.run("kubectl --kubeconfig member-1.kubeconfig get deploy,cm -n web -o jsonpath='{..resourceVersion}'")
+    cluster.run("kubectl --kubeconfig member-1.kubeconfig get deploy,cm -n web -o jsonpath='{.items[*].metadata.resourceVersion}'")
 }
 
 /// The previous version is this chart with a lower number and one different CRD.

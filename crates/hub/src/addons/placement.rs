@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_addons::placed::{Placed, Why};
+use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::conditions::Status;
@@ -239,11 +240,12 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             .trim_start_matches("ClusterResourcePlacement");
         type_.to_owned()
     };
-    let Some(first) = conditions
-        .iter()
+    let mut stages = conditions.iter().filter(|condition| !is_summary(condition));
+    let Some(first) = stages
+        .clone()
         .find(|condition| status(condition) != Status::True)
     else {
-        let last = conditions.last();
+        let last = stages.next_back();
         let last = last.map(|last| (stage(last), &last.message));
         return match last {
             Some((stage, message)) if stage == "Available" => {
