@@ -194,6 +194,8 @@ impl Triggers {
         old.spec != new.spec
             || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
             || old.metadata.uid != new.metadata.uid
+            // Delivery waits for its finalizer, which is missing after a reinstallation.
+            || old.finalizers().len() < new.finalizers().len()
             || permission::granted(old) != permission::granted(new)
             || replaced(old) != replaced(new)
             // The hub must correct a status that somebody else wrote.
