@@ -18,6 +18,7 @@ pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
     cases.spawn(what_becomes_of_objects(Arc::clone(bed)));
     cases.spawn(missing_namespaces(Arc::clone(bed)));
     cases.spawn(the_reapply_interval(Arc::clone(bed)));
+    cases.spawn(a_reapply_in_every_reconcile(Arc::clone(bed)));
     cases.spawn(what_can_not_be_replaced_is_reapplied(Arc::clone(bed)));
     cases.spawn(what_the_cluster_keeps_there_stays(Arc::clone(bed)));
     cases.spawn(a_claim_that_is_bound(Arc::clone(bed)));
@@ -375,10 +376,11 @@ async fn missing_namespaces(bed: Arc<Bed>) {
     bed.ready("unmade").await;
 }
 
+/// The first server-side apply after a create changes the field managers, and with them the resourceVersion.
 async fn the_reapply_interval(bed: Arc<Bed>) {
-    let at = config_map("again");
-    let object = at.treated(
-        &[("reapply-interval", "1s"), ("update-policy", "ssa-merge")],
+    const LONG_AGO: &str = "2020-01-01T00:00:00Z";
+    let object = config_map("again").treated(
+        &[("reapply-interval", "24h"), ("update-policy", "ssa-merge")],
         json!({"data": {"a": "1"}}),
     );
     bed.thing(
@@ -386,24 +388,51 @@ async fn the_reapply_interval(bed: Arc<Bed>) {
         json!({"objects": [object], "requeueMs": 300, "timeoutMs": 60_000}),
     )
     .await;
-    let first = bed.ready("again").await["inventory"][0]["lastAppliedAt"].clone();
+    // A short interval could pass before the component is ready. This one passes when the test says so.
+    let mut inventory = bed.ready("again").await["inventory"].clone();
+    inventory[0]["lastAppliedAt"] = json!(LONG_AGO);
+    bed.status(&thing("again"), json!({"inventory": inventory}))
+        .await;
     bed.until("again is applied again", || async {
         let is = bed
             .field(&thing("again"), "/status/inventory/0/lastAppliedAt")
             .await;
-        is.is_string() && is != first
+        is.is_string() && is != LONG_AGO
     })
     .await;
-    // It is applied as it stands: that is no news of the component's.
     bed.ready("again").await;
-    let worked = bed
-        .history("again")
+    was_processing_once(&bed, "again").await;
+}
+
+/// That happens whenever reconciles are further apart than the interval.
+async fn a_reapply_in_every_reconcile(bed: Arc<Bed>) {
+    let object = config_map("always").treated(
+        &[("update-policy", "ssa-merge")],
+        json!({"data": {"a": "1"}}),
+    );
+    bed.thing(
+        "always",
+        json!({"objects": [object], "reapplyMs": 1, "timeoutMs": 60_000}),
+    )
+    .await;
+    bed.ready("always").await;
+    was_processing_once(&bed, "always").await;
+}
+
+/// Deletes a Thing, and checks its history. That lags behind, and is complete once it shows the deletion.
+async fn was_processing_once(bed: &Bed, name: &str) {
+    bed.delete(&thing(name)).await;
+    bed.gone(&thing(name)).await;
+    bed.until(&format!("{name} has its deletion on record"), || async {
+        let history = bed.history(name);
+        history.iter().any(|stand| stand.starts_with("Deleting/"))
+    })
+    .await;
+    let history = bed.history(name);
+    let worked = history
         .iter()
-        .filter(|stand| *stand == "Processing/Processing")
-        .count();
-    assert_eq!(worked, 1, "{:?}", bed.history("again"));
-    bed.delete(&thing("again")).await;
-    bed.gone(&thing("again")).await;
+        .filter(|stand| *stand == "Processing/Processing");
+    assert_eq!(worked.count(), 1, "{name}: {history:?}");
 }
 
 async fn what_can_not_be_replaced_is_reapplied(bed: Arc<Bed>) {

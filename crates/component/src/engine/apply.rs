@@ -30,7 +30,7 @@ use crate::status::{InventoryItem, Phase};
 const NOT_ESTABLISHED: Duration = Duration::from_secs(1);
 
 /// The effect of a write.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Written {
     /// It created the object.
     Created,
@@ -38,11 +38,24 @@ enum Written {
     Changed,
     /// It changed nothing.
     Same,
-    /// It was a periodic reapply and changed nothing.
+    /// It was a periodic reapply of an object that was up to date.
     Again,
 }
 
 impl Written {
+    /// The effect of a write that succeeded.
+    ///
+    /// A reapply never counts as a change. It can cause a new resourceVersion, for example when it moves fields to
+    /// another manager or a webhook adds a time. If it makes the object unready, the answer or the watch shows that.
+    fn of(need: &Need, before: Option<&DynamicObject>, after: &DynamicObject) -> Self {
+        match before {
+            None => Self::Created,
+            Some(_) if *need == Need::Again => Self::Again,
+            Some(before) if before.resource_version() == after.resource_version() => Self::Same,
+            Some(_) => Self::Changed,
+        }
+    }
+
     fn is_change(self) -> bool {
         matches!(self, Self::Created | Self::Changed)
     }
@@ -64,7 +77,7 @@ struct ObjectResult {
 /// The result for all objects.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Applied {
-    /// Everything is ready, and nothing had to be written.
+    /// Everything is ready, and nothing had to be changed.
     Ready,
     /// The wait reason.
     Waits(String),
@@ -190,20 +203,16 @@ impl Engine {
         work: &Work<'_>,
     ) -> Result<ObjectResult, Error> {
         let (id, is_refresh) = (wanted.id(), sent.need == Need::Again);
+        if let Some(live) = overtaken_reapply(&sent) {
+            return Ok(assess(id, live, None, work));
+        }
         match (
             sent.answer.map_err(|refusal| redacted(id, refusal)),
             sent.before,
         ) {
             (Ok(after), before) => {
                 self.record_write(id, &after);
-                let written = match before {
-                    None => Written::Created,
-                    Some(before) if before.resource_version() != after.resource_version() => {
-                        Written::Changed
-                    }
-                    Some(_) if is_refresh => Written::Again,
-                    Some(_) => Written::Same,
-                };
+                let written = Written::of(&sent.need, before.as_deref(), &after);
                 let done = assess(id, &after, Some(written), work);
                 self.watches.observe(kind, after);
                 Ok(done)
@@ -338,6 +347,17 @@ impl Desired for Marked<'_> {
 fn lacks_namespace(step: &Step) -> bool {
     let Step::Sent(sent) = step else { return false };
     matches!(&sent.answer, Err(Refusal::Answer(ApiError::NotFound(why))) if why.starts_with("namespaces "))
+}
+
+/// The object, if somebody else's write came before its reapply. That is no error: the object was up to date, the
+/// watch reports the other write if it matters, and the reapply stays due.
+fn overtaken_reapply(sent: &Sent) -> Option<&DynamicObject> {
+    match (&sent.need, &sent.answer) {
+        (Need::Again, Err(Refusal::Raced | Refusal::Answer(ApiError::Conflict(_)))) => {
+            sent.before.as_deref()
+        }
+        _ => None,
+    }
 }
 
 /// The indexes of the objects, in apply order.
@@ -502,6 +522,53 @@ pub(super) fn summarize_waits(waits: &BTreeSet<String>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn in_version(version: &str) -> DynamicObject {
+        serde_json::from_value(json!({"metadata": {"resourceVersion": version}})).unwrap()
+    }
+
+    #[test]
+    fn a_reapply_is_never_a_change() {
+        let change = |put_back| Need::Change { put_back };
+        // The need, the resourceVersions before and after, the effect, and whether the component is Processing for it.
+        let rows = [
+            (Need::Create, None, "1", Written::Created, true),
+            (change(false), Some("1"), "2", Written::Changed, true),
+            (change(true), Some("1"), "2", Written::Changed, true),
+            (change(true), Some("1"), "1", Written::Same, false),
+            (Need::Again, Some("1"), "1", Written::Again, false),
+            (Need::Again, Some("1"), "2", Written::Again, false),
+        ];
+        for (need, before, after, expected, is_change) in rows {
+            let written = Written::of(&need, before.map(in_version).as_ref(), &in_version(after));
+            assert_eq!(
+                (written, written.is_change()),
+                (expected, is_change),
+                "{need:?}, from {before:?} to {after}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_reapply_may_lose_a_race() {
+        let conflict = || Err(ApiError::Conflict("changed".into()).into());
+        let rows = [
+            (Need::Again, conflict(), true),
+            (Need::Again, Err(Refusal::Raced), true),
+            (Need::Again, Err(ApiError::transient("down").into()), false),
+            (Need::Again, Ok(in_version("2")), false),
+            (Need::Change { put_back: false }, conflict(), false),
+            (Need::Change { put_back: true }, Err(Refusal::Raced), false),
+        ];
+        for (row, (need, answer, expected)) in rows.into_iter().enumerate() {
+            let sent = Sent {
+                need,
+                before: Some(in_version("1").into()),
+                answer,
+            };
+            assert_eq!(overtaken_reapply(&sent).is_some(), expected, "row {row}");
+        }
+    }
 
     /// Uses objects without apiVersion and kind, like the items of a list.
     #[test]
