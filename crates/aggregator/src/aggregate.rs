@@ -407,9 +407,25 @@ impl Aggregate {
             (self.omitted_resources, "resource"),
         ] {
             if count > 0 {
-                scheduled.message +=
-                    &format!("; {count} {what}(s) omitted to limit the size of the status");
+                scheduled.message += &format!("; {count} {what}{OMITTED}");
             }
         }
     }
+}
+
+/// Follows a number and a noun in the Scheduled message.
+const OMITTED: &str = "(s) omitted to limit the size of the status";
+
+/// How many selected clusters have no entry in a written status.
+#[must_use]
+pub fn omitted_clusters(status: &PlacementStatus) -> usize {
+    let scheduled = status.conditions.iter().flatten().next();
+    let mut notes = scheduled.into_iter().flat_map(|c| c.message.rsplit("; "));
+    let count = |note: &str| {
+        note.strip_suffix(OMITTED)?
+            .strip_suffix(" cluster")?
+            .parse()
+            .ok()
+    };
+    notes.find_map(count).unwrap_or(0)
 }

@@ -25,7 +25,7 @@ mod rollup;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate};
+pub use aggregate::{Aggregate, Counts, aggregate, omitted_clusters};
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,
     SnapshotView, StatusForm, bindings_by_cluster, unfilled_slots,

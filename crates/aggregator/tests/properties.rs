@@ -233,6 +233,7 @@ proptest! {
         let told = scheduled.unwrap_or_default()
             .contains(&format!("{} cluster(s) omitted to limit the size of the status", result.omitted_clusters));
         prop_assert_eq!(told, result.omitted_clusters > 0);
+        prop_assert_eq!(windlass_aggregator::omitted_clusters(&result.status), result.omitted_clusters);
         prop_assert_eq!(result.clusters, everything.clusters);
         // A second pass changes nothing, although it has fewer entries as input.
         let second = small.previous(&result).run(2_000);

@@ -126,6 +126,7 @@ struct Inner<K> {
     synced: Flag,
     reports_list: AtomicBool,
     failure: Mutex<Option<ApiError>>,
+    failing: Flag,
     task: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -180,6 +181,7 @@ where
                 synced: Flag::default(),
                 reports_list: AtomicBool::default(),
                 failure: Mutex::new(None),
+                failing: Flag::default(),
                 task: Mutex::new(None),
             }),
         }
@@ -259,6 +261,11 @@ where
     #[must_use]
     pub fn failure(&self) -> Option<ApiError> {
         self.inner.failure.lock().clone()
+    }
+
+    /// Waits until the watch fails, or until it works.
+    pub async fn wait_failing(&self, is_failing: bool) {
+        self.inner.failing.wait_for(is_failing).await;
     }
 
     /// The message of [`Self::failure`].
@@ -346,10 +353,12 @@ where
     fn failed(&self, error: ApiError) {
         tracing::debug!(cache = self.inner.name, %error, "the watch has failed; will retry");
         *self.inner.failure.lock() = Some(error);
+        self.inner.failing.set(true);
     }
 
     fn works(&self) {
         *self.inner.failure.lock() = None;
+        self.inner.failing.set(false);
     }
 
     fn has(&self, key: &ObjectKey, object: &K) -> bool {

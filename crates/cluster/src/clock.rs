@@ -137,6 +137,14 @@ pub fn random() -> u64 {
     sim_state::random().unwrap_or_else(|| std::hash::RandomState::new().build_hasher().finish())
 }
 
+/// Random bytes for a secret; none if the operating system has no randomness.
+#[must_use]
+pub fn secret() -> Option<[u8; 32]> {
+    let mut bytes = [0; 32];
+    let source = rustls::crypto::ring::default_provider().secure_random;
+    source.fill(&mut bytes).ok().map(|()| bytes)
+}
+
 /// A duration within ± `fraction` of the given one, so that many clients don't act at the same time.
 #[must_use]
 pub fn jitter(duration: Duration, fraction: f64) -> Duration {

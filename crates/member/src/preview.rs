@@ -56,25 +56,8 @@ impl Member {
         placement_uid: &str,
         question: Question,
     ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let revision = Revision {
-            placement_uid: placement_uid.to_owned(),
-            ..Revision::default()
-        };
-        let facts = Facts::new(desired, Some(revision), self.work_or_empty(desired).await?);
-        let mut items = items(desired);
-        match question {
-            Question::Differences => self.read_all(&mut items, &facts).await?,
-            Question::Delivery => {
-                self.resolve(&mut items, &facts).await?;
-                self.inspect(&mut items, &facts).await?;
-                self.leave_to_autoscalers(&mut items, &facts).await;
-            }
-        }
-        self.rule_out_outage(&mut items).await?;
-        let requests = items
-            .iter()
-            .map(|item| self.preview_item(item, &facts, question).boxed());
-        let mut objects = self.all(requests.collect()).await;
+        let facts = self.preview_facts(desired, placement_uid).await?;
+        let mut objects = self.preview_items(desired, &facts, question).await?;
         let record = Record::of(&facts.work);
         if record
             .revision
@@ -82,11 +65,64 @@ impl Member {
         {
             objects.extend((question == Question::Delivery).then(|| of_another_placement(desired)));
         } else if !record.is_taking {
-            for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
+            let listed: Vec<ManifestId> = objects.iter().map(|object| object.id.clone()).collect();
+            for entry in facts.inventory.surplus(listed.iter()) {
                 objects.extend(self.preview_surplus(&entry, &facts).await?);
             }
         }
         Ok(objects)
+    }
+
+    /// Like [`Self::preview`], but only for the given manifests. It does not read the placement's other objects.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    pub async fn preview_listed(
+        &self,
+        desired: &Desired,
+        placement_uid: &str,
+        question: Question,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
+        let facts = self.preview_facts(desired, placement_uid).await?;
+        self.preview_items(desired, &facts, question).await
+    }
+
+    async fn preview_facts(
+        &self,
+        desired: &Desired,
+        placement_uid: &str,
+    ) -> Result<Facts, ApiError> {
+        let revision = Revision {
+            placement_uid: placement_uid.to_owned(),
+            ..Revision::default()
+        };
+        Ok(Facts::new(
+            desired,
+            Some(revision),
+            self.work_or_empty(desired).await?,
+        ))
+    }
+
+    async fn preview_items(
+        &self,
+        desired: &Desired,
+        facts: &Facts,
+        question: Question,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
+        let mut items = items(desired);
+        match question {
+            Question::Differences => self.read_all(&mut items, facts).await?,
+            Question::Delivery => {
+                self.resolve(&mut items, facts).await?;
+                self.inspect(&mut items, facts).await?;
+                self.leave_to_autoscalers(&mut items, facts).await;
+            }
+        }
+        self.rule_out_outage(&mut items).await?;
+        let requests = items
+            .iter()
+            .map(|item| self.preview_item(item, facts, question).boxed());
+        Ok(self.all(requests.collect()).await)
     }
 
     async fn preview_item(

@@ -215,7 +215,8 @@ const STAGES: [Stage; 6] = [
 ];
 
 /// Only reasons that mean a failure count, because False can also mean "not yet".
-fn is_failure(stage: Stage, condition: &Condition) -> bool {
+#[must_use]
+pub fn is_failure(stage: Stage, condition: &Condition) -> bool {
     if conditions::status(condition) != Status::False {
         return false;
     }

@@ -21,7 +21,8 @@ use super::usage::Usage;
 const MONTH: SignedDuration = SignedDuration::from_hours(30 * 24);
 /// Condition of a cluster that is leaving, and its reason.
 const NOT_READY: (&str, &str) = ("ReadyToJoin", "MemberClusterNotReadyToJoin");
-const NODE_COUNT: &str = "kubernetes-fleet.io/node-count";
+/// Property: number of nodes.
+pub const NODE_COUNT: &str = "kubernetes-fleet.io/node-count";
 /// Property: version of the API server.
 pub const VERSION: &str = "k8s.io/k8s-version";
 /// Property: URL of the API server.

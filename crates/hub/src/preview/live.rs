@@ -359,7 +359,8 @@ async fn overrides(
 
 /// The clusters, with the last heartbeats that the hub may know. The hub rarely writes heartbeats. So a healthy
 /// cluster may have sent one at any time until the next write is due, which takes longer after a restart of the hub.
-fn with_assumed_heartbeats(
+#[must_use]
+pub fn with_assumed_heartbeats(
     clusters: &[Arc<MemberCluster>],
     now: Timestamp,
 ) -> Vec<Arc<MemberCluster>> {

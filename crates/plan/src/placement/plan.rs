@@ -161,7 +161,9 @@ fn content(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
     (Some(plan), latest)
 }
 
-fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
+/// Selects the clusters. `policy_snapshot` is the name of the latest one.
+#[must_use]
+pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
     let clusters: Vec<ClusterView<'_>> = picture
         .clusters
         .iter()
