@@ -21,6 +21,8 @@
 mod settle;
 mod url;
 
+pub use self::url::escape as escape_name;
+
 use std::time::Duration;
 
 use http::{Method, Request};

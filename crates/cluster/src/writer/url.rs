@@ -42,8 +42,10 @@ fn segment(name: &str) -> Result<String, ApiError> {
     Ok(escape(name))
 }
 
-/// Escapes characters that are not allowed in a segment of a path (RFC 3986, `pchar`).
-fn escape(text: &str) -> String {
+/// Escapes characters that are not allowed in a segment of a path (RFC 3986, `pchar`). kube's `Api` does not, and
+/// the names of RBAC objects can contain spaces, `#` and `?`.
+#[must_use]
+pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for byte in text.bytes() {
         if byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@".contains(&byte) {

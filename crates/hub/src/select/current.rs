@@ -11,6 +11,7 @@ use kube::api::ListParams;
 use kube::core::DynamicObject;
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
+use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache, version};
 use windlass_plan::selection::chosen::Meta;
 use windlass_render::manifest::Manifest;
@@ -102,7 +103,7 @@ async fn are_seen(
 ) -> Result<bool, ApiError> {
     for name in names {
         let live = api
-            .get_metadata_opt(name)
+            .get_metadata_opt(&escape_name(name))
             .await
             .map_err(ApiError::from_kube)?;
         let key = ObjectKey::cluster(*name);

@@ -11,6 +11,7 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
+use windlass_cluster::writer::escape_name;
 use windlass_member::ignored::{self, without_replicas};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
@@ -224,12 +225,16 @@ impl Store {
         match request {
             Request::Get(chosen, meta) => {
                 let name = meta.name_any();
-                let live = self.api(chosen).get_opt(&name).await.map_err(|error| {
-                    refused(
-                        &format!("{} {}", chosen.kind.kind, ObjectKey::of(meta)),
-                        error,
-                    )
-                })?;
+                let live = self
+                    .api(chosen)
+                    .get_opt(&escape_name(&name))
+                    .await
+                    .map_err(|error| {
+                        refused(
+                            &format!("{} {}", chosen.kind.kind, ObjectKey::of(meta)),
+                            error,
+                        )
+                    })?;
                 Ok(live
                     .map(|live| self.keep(chosen, &live))
                     .into_iter()
