@@ -78,6 +78,14 @@ metrics:
   host: 0.0.0.0
   port: 8080
 
+# Web pages that show the fleet (docs/dashboard.md). Each user signs in with their own token.
+dashboard:
+  enabled: false
+  # The port of the Pods and of the Service windlass-dashboard. The hub listens on metrics.host.
+  port: 8082
+  # Host names at which users reach it, such as that of your Ingress. localhost always works.
+  hosts: []
+
 # See docs/monitoring.md.
 monitoring:
   # A PodMonitor and a PrometheusRule. Install the Prometheus operator first.

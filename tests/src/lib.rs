@@ -7,8 +7,10 @@
 )]
 
 pub mod agents;
+pub mod browser;
 pub mod builtin;
 pub mod charts;
+pub mod dashboard;
 pub mod deaths;
 mod joining;
 mod kubectl;

@@ -20,7 +20,7 @@ pub fn run(program: impl AsRef<OsStr>, args: &[&str], input: &str) -> Result<Str
     crate::run(command, Some(input))
 }
 
-fn located_by(script: &str, args: &[&str]) -> PathBuf {
+pub(crate) fn located_by(script: &str, args: &[&str]) -> PathBuf {
     let printed = run(root().join(script), args, "");
     printed
         .unwrap_or_else(|error| panic!("{error}"))

@@ -85,6 +85,11 @@ hostNetwork: true | Deployment/windlass-hub | MAIN/args/3 | --health-probe-bind-
 hostNetwork: true | Deployment/windlass-hub | /spec/strategy/rollingUpdate/maxSurge | 0
 {hostNetwork: true, strategy: {type: Recreate}} | Deployment/windlass-hub | /spec/strategy | {type: Recreate}
 {hostNetwork: true, metrics: {host: '[::1]'}} | Deployment/windlass-hub | MAIN/readinessProbe/httpGet/host | '::1'
+dashboard: {enabled: false} | Service/windlass-dashboard | /kind | null
+dashboard: {enabled: true} | Service/windlass-dashboard | /spec | {selector: {app.kubernetes.io/name: windlass-hub}, ports: [{name: dashboard, port: 8082, targetPort: dashboard}]}
+dashboard: {enabled: true, port: 9000} | Deployment/windlass-hub | MAIN/ports/1 | {name: dashboard, containerPort: 9000}
+dashboard: {enabled: true, port: 9000} | Deployment/windlass-hub | MAIN/args/4 | --dashboard-bind-address=0.0.0.0:9000
+dashboard: {enabled: true, hosts: [a.example]} | Deployment/windlass-hub | MAIN/args/5 | --dashboard-hosts=windlass-dashboard,windlass-dashboard.fleet-system,windlass-dashboard.fleet-system.svc,a.example
 kubefleet: {takeOver: true} | Job/windlass-take-over | /spec/activeDeadlineSeconds | 270
 extraVolumes: [{name: ca}] | Deployment/windlass-hub | POD/spec/volumes/1/name | ca
 commonLabels: {team: a} | ClusterRole/windlass-hub-read | /metadata/labels/team | a
@@ -125,6 +130,12 @@ fn mistakes_are_refused_by_name() {
         ("--set=flags.--log-level=debug", "--log-level"),
         ("--set=flags.leader-elect=false", "only one hub acts"),
         ("--set=flags.metrics-bind-address=:1", "metrics.port"),
+        ("--set=flags.dashboard=true", "dashboard.enabled"),
+        (
+            "--set=dashboard.enabled=true,dashboard.port=8080",
+            "metrics.port",
+        ),
+        ("--set=dashboard.hosts={https://a.example}", "hosts"),
         ("--set=metrics.host=127.0.0.1", "hostNetwork"),
         ("--set=guardRails.omit={workloads}", "windlass-workloads"),
         ("--kube-version=1.29.9", ">=1.30"),

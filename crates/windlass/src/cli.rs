@@ -74,29 +74,28 @@ pub async fn hub(
 
 /// Fails, in words for a person, when a client does not lead to a hub.
 pub async fn require_hub(client: &Client, kubeconfig: &Files) -> Result<(), Failure> {
-    for (kind, answer) in [
-        (
-            "MemberCluster",
-            lists::<windlass_api::member::MemberCluster>(client).await,
-        ),
-        (
-            "ClusterResourcePlacement",
-            lists::<windlass_api::placement::ClusterResourcePlacement>(client).await,
-        ),
-    ] {
-        match answer {
-            Ok(()) => {}
-            Err(ApiError::NotFound(_)) => {
-                return Err(format!(
-                    "the API server of {kubeconfig} has no kind {kind}; to make it a hub, run: {}",
-                    same_hub::install_crds()
-                )
-                .into());
-            }
-            Err(error) => return Err(unreached(kubeconfig, &error)),
-        }
+    let listed = lists_hub_kinds(client).await;
+    listed.map_err(|(kind, error)| no_hub(kubeconfig, kind, &error))
+}
+
+/// Lists the kinds that every hub has. The error names the first one that fails.
+pub async fn lists_hub_kinds(client: &Client) -> Result<(), (&'static str, ApiError)> {
+    let clusters = lists::<windlass_api::member::MemberCluster>(client).await;
+    clusters.map_err(|error| ("MemberCluster", error))?;
+    let placements = lists::<windlass_api::placement::ClusterResourcePlacement>(client).await;
+    placements.map_err(|error| ("ClusterResourcePlacement", error))
+}
+
+/// Explains an error of [`lists_hub_kinds`].
+pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
+    match error {
+        ApiError::NotFound(_) => format!(
+            "the API server of {kubeconfig} has no kind {kind}; to make it a hub, run: {}",
+            same_hub::install_crds()
+        )
+        .into(),
+        error => unreached(kubeconfig, error),
     }
-    Ok(())
 }
 
 async fn lists<K>(client: &Client) -> Result<(), ApiError>

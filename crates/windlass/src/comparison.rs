@@ -36,9 +36,19 @@ const REQUESTS_AT_ONCE: usize = 8;
 pub struct Comparison<'a> {
     pub placement: &'a Placement,
     pub question: Question,
+    pub objects: Objects,
     pub members: Members,
     /// A client to use instead of the hub's credentials.
     pub member: Option<Client>,
+}
+
+/// Which objects of a cluster to compare.
+#[derive(Clone, Copy)]
+pub enum Objects {
+    /// Those of the target, and those that the hub would delete.
+    All,
+    /// Only those of the target.
+    Listed,
 }
 
 /// The result for one cluster.
@@ -62,7 +72,8 @@ impl Comparison<'_> {
         stream::iter(each.collect::<Vec<_>>()).buffered(CLUSTERS_AT_ONCE)
     }
 
-    async fn one(&self, cluster: String, target: Target) -> Compared {
+    /// The result for one cluster.
+    pub async fn one(&self, cluster: String, target: Target) -> Compared {
         let client = match &self.member {
             Some(client) => Ok(client.clone()),
             None => self.members.connect(&cluster, Use::Read).await,
@@ -110,13 +121,11 @@ impl Comparison<'_> {
                 is_protected: is_protected(placement),
                 manifests,
             };
-            member
-                .preview(
-                    &desired,
-                    &placement.uid().unwrap_or_default(),
-                    self.question,
-                )
-                .await
+            let uid = placement.uid().unwrap_or_default();
+            match self.objects {
+                Objects::All => member.preview(&desired, &uid, self.question).await,
+                Objects::Listed => member.preview_listed(&desired, &uid, self.question).await,
+            }
         };
         let answer = answer.await;
         member.stop();

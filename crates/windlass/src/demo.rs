@@ -173,6 +173,7 @@ fn suggest_commands(scene: &Scene) {
     for (command, note) in [
         (format!("export KUBECONFIG={}", hub.display()), ""),
         ("kubectl get crp,cluster".to_owned(), ""),
+        (format!("{windlass} dashboard"), ""),
         (format!("{windlass} status web"), ""),
         (
             "kubectl --namespace web set image deployment/app web=example/web:4".to_owned(),

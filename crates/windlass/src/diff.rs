@@ -1,6 +1,6 @@
 //! `windlass diff`: how the objects on the clusters differ from the hub's latest content.
 
-mod text;
+pub mod text;
 
 use std::path::PathBuf;
 
@@ -13,7 +13,7 @@ use windlass_hub::preview::{self, HubState, Proposal};
 use windlass_member::preview::Question;
 
 use crate::cli::{self, Exit, Failure, api_failure};
-use crate::comparison::Comparison;
+use crate::comparison::{Comparison, Objects};
 use crate::connection::{self, Connection};
 use crate::members::Members;
 use crate::placeable::Placeable;
@@ -98,6 +98,7 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     let comparison = Comparison {
         placement: &state.picture.placement,
         question: Question::Differences,
+        objects: Objects::All,
         members: Members::new(&hub, state.picture.clusters.clone())?,
         member,
     };

@@ -6,16 +6,17 @@ use std::time::Duration;
 use clap::{Args as _, Command, FromArgMatches};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::Rate;
+use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
 use crate::cli::{self, Failure};
-use crate::election;
 use crate::listen::{self, Listen};
 use crate::log::{self, LogFormat};
 use crate::otlp;
 use crate::peer_flags::{self, WithoutEffect};
 use crate::placeable::Placeable;
+use crate::{dashboard, election};
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -78,6 +79,8 @@ pub struct Args {
     #[arg(long, env = "WINDLASS_HELM_BINARY", value_name = "PATH")]
     helm_binary: Option<PathBuf>,
     #[command(flatten)]
+    dashboard: dashboard::HubFlags,
+    #[command(flatten)]
     election: election::Election,
     /// Namespace of the Lease windlass-hub. The hub needs rights on Leases there.
     #[arg(long, env = "WINDLASS_LEADER_ELECTION_NAMESPACE", default_value = HUB_NAMESPACE)]
@@ -117,11 +120,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .as_ref()
         .map(otlp::Exporter::start)
         .transpose()?;
-    let context = args.context.clone();
-    Ok(
-        windlass_hub::run_in_context(options(args)?, context.as_deref(), shutdown_signal()?)
-            .await?,
-    )
+    let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
+    let options = options(args)?;
+    let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
+    let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
+    let hub = windlass_hub::run_in_context(options, context.as_deref(), shutdown_signal()?);
+    tokio::select! {
+        biased;
+        ended = hub => Ok(ended?),
+        never = dashboard => match never {},
+    }
 }
 
 /// Fails if a hub would not start with these flags.

@@ -7,6 +7,7 @@ mod completion;
 mod connection;
 mod convert;
 mod crds;
+mod dashboard;
 mod demo;
 mod diff;
 mod drain;
@@ -62,6 +63,8 @@ enum Command {
     Convert(convert::Args),
     /// Print the CustomResourceDefinitions as YAML.
     Crds(crds::Args),
+    /// Show the fleet in your browser, with the permissions of your kubeconfig.
+    Dashboard(dashboard::Args),
     /// Try Windlass: a hub and simulated clusters in one process, with an app on them.
     Demo(demo::Args),
     /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
@@ -104,6 +107,7 @@ impl Command {
             Self::Completion(args) => completion::run(&args),
             Self::Convert(args) => convert::run(&args),
             Self::Crds(args) => crds::run(&args),
+            Self::Dashboard(args) => dashboard::run(args).await,
             Self::Demo(args) => demo::run(args).await,
             Self::Diff(args) => diff::run(args).await,
             Self::Drain(args) => drain::run(args).await,

@@ -1,9 +1,9 @@
 //! `windlass plan`: what a placement would do, without doing it.
 
-mod ending;
-mod proposal;
+pub mod ending;
+pub mod proposal;
 mod switch;
-mod text;
+pub mod text;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -16,6 +16,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect};
+use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Preview, Proposal};
 
@@ -61,19 +62,70 @@ pub struct Args {
     placeable: Placeable,
 }
 
-/// The complete output for a placement.
+/// The view model of a plan. The command prints it, and the dashboard draws it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+pub struct View {
+    #[serde(flatten)]
+    pub preview: Preview,
+    /// What a switch from ReportDiff to an apply does on each cluster.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    switch_to_apply: Vec<switch::Switch>,
+    /// What was passed over in the manifest.
+    pub warnings: Vec<String>,
+}
+
+/// The complete output for a placement.
+#[derive(Serialize)]
 struct Report<'a> {
     #[serde(flatten)]
-    preview: &'a Preview,
-    /// What a switch from ReportDiff to an apply does on each cluster.
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    switch_to_apply: &'a [switch::Switch],
-    /// What was passed over in the manifest.
-    warnings: &'a [String],
+    view: &'a View,
     /// Requests that were sent to the hub, by verb.
     requests: BTreeMap<String, u64>,
+}
+
+impl View {
+    /// Reads the hub, and plans. `set` has changes as `PATH=VALUE`.
+    pub async fn read(
+        client: &Client,
+        wanted: proposal::Wanted,
+        set: &[String],
+        filter: ApiFilter,
+    ) -> Result<Self, Failure> {
+        let existing = existing(client, &wanted.key).await?;
+        let made = proposal::make(wanted, existing.as_ref(), set)?;
+        let proposal = Proposal {
+            placement: made.placement,
+            exists: existing.is_some(),
+            filter,
+        };
+        let live = preview::read(client, proposal).await;
+        let live = live.map_err(|error| api_failure("reading the hub", &error))?;
+        // Simulating a rollout over a large fleet takes seconds.
+        let simulate = move || (preview::preview(&live, clock::now()), live);
+        let (preview, live) = clock::spawn_blocking("plan", simulate).await?;
+        let switch_to_apply = match preview.decided {
+            Some(_) => switch::read(client, &live).await?,
+            None => Vec::new(),
+        };
+        Ok(Self {
+            preview,
+            switch_to_apply,
+            warnings: made.warnings,
+        })
+    }
+
+    /// Removes the manifests, which contain the values of Secrets.
+    pub fn leave_out_manifests(&mut self) {
+        if let Some(decided) = &mut self.preview.decided {
+            decided.leave_out_manifests();
+        }
+    }
+
+    /// What a switch from ReportDiff to an apply does, as a table; empty without a switch.
+    pub fn switch_text(&self) -> String {
+        switch::text(&self.switch_to_apply)
+    }
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -88,35 +140,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         args.namespace.as_deref(),
         client.default_namespace(),
     )?;
-    let existing = existing(&client, &wanted.key).await?;
-    let made = proposal::make(wanted, existing.as_ref(), &args.set)?;
-    let live = preview::read(
-        &client,
-        Proposal {
-            placement: made.placement,
-            exists: existing.is_some(),
-            filter,
-        },
-    )
-    .await
-    .map_err(|error| api_failure("reading the hub", &error))?;
-    let mut preview = preview::preview(&live, clock::now());
-    if !args.manifests
-        && let Some(decided) = &mut preview.decided
-    {
-        decided.leave_out_manifests();
+    let mut view = View::read(&client, wanted, &args.set, filter).await?;
+    if !args.manifests {
+        view.leave_out_manifests();
     }
+    let preview = &view.preview;
     let undecided = preview.decided.is_none() && preview.deleting.is_none();
-    let switches = match preview.decided {
-        Some(_) => switch::read(&client, &live).await?,
-        None => Vec::new(),
-    };
     let all = args.all || args.output == Output::Wide;
-    let text = text::of(&preview, &made.warnings, all) + &switch::text(&switches);
+    let text = text::of(preview, &view.warnings, all) + &view.switch_text();
     let report = Report {
-        preview: &preview,
-        switch_to_apply: &switches,
-        warnings: &made.warnings,
+        view: &view,
         requests: requests(&registry),
     };
     args.output

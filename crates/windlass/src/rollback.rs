@@ -41,66 +41,112 @@ pub struct Args {
     strategy: Option<String>,
 }
 
+/// Which placement goes back, and how. What is not set has the default of [`Args`].
+pub struct Request {
+    pub placement: ObjectKey,
+    pub to: Option<u64>,
+    pub strategy: Option<String>,
+}
+
+/// What a rollback takes.
+pub enum Plan {
+    /// This run already goes back to this index.
+    UnderWay(String, u64),
+    Create(Box<Rollback>),
+}
+
+/// A run to create.
+pub struct Rollback {
+    pub run: UpdateRun,
+    /// The indexes that clusters have, in words.
+    pub from: String,
+    pub to: u64,
+    /// Runs in progress that it takes over from.
+    pub ends: Vec<String>,
+}
+
 pub async fn run(args: Args) -> Result<(), Failure> {
     let hub = args.at.hub(FIELD_MANAGER).await?;
-    let placement = read_placement(&hub, &args).await?;
-    require_external(&placement)?;
-    let runs = runs(&hub, &args).await?;
-    let indexes = indexes(&hub, &args).await?;
-    let running = running(&hub, &args).await?;
-    let ran = ran(&args.placement, &runs, &running);
-    let index = target(&args.placement, args.to, &indexes, &running, &ran)?;
+    let request = Request {
+        placement: ObjectKey::namespaced(&args.at.namespace, args.placement),
+        to: args.to,
+        strategy: args.strategy,
+    };
     let flags = args.at.flags();
     let follow = |name: &str| format!("To follow it: windlass run watch {name}{flags}");
-    if let Some(same) = runs.iter().find(|run| goes_to(run, index)) {
-        let name = same.name_any();
+    let Rollback {
+        run,
+        from,
+        to,
+        ends,
+    } = match plan(&hub, &request).await? {
+        Plan::Create(rollback) => *rollback,
+        Plan::UnderWay(name, index) => {
+            print_line(&format!(
+                "{name} already goes back to index {index}\n{}",
+                follow(&name)
+            ));
+            return Ok(());
+        }
+    };
+    create(&hub, &run).await?;
+    for other in ends {
         print_line(&format!(
-            "{name} already goes back to index {index}\n{}",
-            follow(&name)
-        ));
-        return Ok(());
-    }
-    let strategy = strategy(&args, &runs)?;
-    require_strategy(&hub, &args, &strategy).await?;
-    let name = name(&placement, index, &runs);
-    let new = UpdateRun::new(
-        &name,
-        UpdateRunSpec {
-            placement_name: args.placement.clone(),
-            resource_snapshot_index: Some(index.to_string()),
-            staged_rollout_strategy_name: strategy.clone(),
-            state: Some(RunState::Run),
-            ..like_the_last(&runs)
-        },
-    )
-    .within(&args.at.namespace);
-    create(&hub, &new).await?;
-    for other in runs.iter().filter(|run| is_under_way(run)) {
-        print_line(&format!(
-            "{} is in progress; it ends, because the rollback takes over",
-            other.name_any()
+            "{other} is in progress; it ends, because the rollback takes over"
         ));
     }
-    let had: Vec<String> = running.iter().map(u64::to_string).collect();
+    let name = run.name_any();
     print_line(&format!(
-        "{} {name} rolls placement {} back from index {} to {index}, with strategy {strategy}\n{}",
-        new.kind_text(),
-        ObjectKey::of(&placement),
-        had.join(", "),
+        "{} {name} rolls placement {} back from index {from} to {to}, with strategy {}\n{}",
+        run.kind_text(),
+        request.placement,
+        run.spec.staged_rollout_strategy_name,
         follow(&name)
     ));
     Ok(())
 }
 
-async fn read_placement(hub: &Writer, args: &Args) -> Result<Placement, Failure> {
-    let api: Api<Placement> = api_in(hub.client().clone(), &args.at.namespace);
-    let found = api.get_opt(&args.placement).await;
+/// Finds out what a rollback takes. This only reads.
+pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
+    let key = &request.placement;
+    let placement = read_placement(hub, key).await?;
+    require_external(&placement)?;
+    let runs = runs(hub, key).await?;
+    let indexes = indexes(hub, key).await?;
+    let running = running(hub, key).await?;
+    let ran = ran(&key.name, &runs, &running);
+    let index = target(&key.name, request.to, &indexes, &running, &ran)?;
+    if let Some(same) = runs.iter().find(|run| goes_to(run, index)) {
+        return Ok(Plan::UnderWay(same.name_any(), index));
+    }
+    let strategy = strategy(request, &runs)?;
+    require_strategy(hub, key, &strategy).await?;
+    let spec = UpdateRunSpec {
+        placement_name: key.name.clone(),
+        resource_snapshot_index: Some(index.to_string()),
+        staged_rollout_strategy_name: strategy,
+        state: Some(RunState::Run),
+        ..like_the_last(&runs)
+    };
+    let had: Vec<String> = running.iter().map(u64::to_string).collect();
+    let under_way = runs.iter().filter(|run| is_under_way(run));
+    Ok(Plan::Create(Box::new(Rollback {
+        run: UpdateRun::new(&name(&placement, index, &runs), spec).within(&key.namespace),
+        from: had.join(", "),
+        to: index,
+        ends: under_way.map(ResourceExt::name_any).collect(),
+    })))
+}
+
+async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
+    let api: Api<Placement> = api_in(hub.client().clone(), &key.namespace);
+    let found = api.get_opt(&key.name).await;
     let found = found
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the placement", &error))?;
     found.ok_or_else(|| {
-        let scope = args.at.scope();
-        format!("there is no {} {}", Placement::kind(&scope), args.placement).into()
+        let scope = Scope::of_namespace(Some(&key.namespace));
+        format!("there is no {} {}", Placement::kind(&scope), key.name).into()
     })
 }
 
@@ -125,21 +171,21 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
 }
 
 /// What of a placement there is of a kind, by its label.
-async fn owned<K: Scoped>(hub: &Writer, args: &Args) -> Result<(Api<K>, ListParams), Failure> {
-    let api: Api<K> = api_in(hub.client().clone(), &args.at.namespace);
-    let selector = format!("{}={}", labels::PARENT_PLACEMENT, args.placement);
+async fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> Result<(Api<K>, ListParams), Failure> {
+    let api: Api<K> = api_in(hub.client().clone(), &key.namespace);
+    let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     Ok((api, ListParams::default().labels(&selector)))
 }
 
 /// The runs of the placement, the newest last.
-async fn runs(hub: &Writer, args: &Args) -> Result<Vec<UpdateRun>, Failure> {
-    let api: Api<UpdateRun> = api_in(hub.client().clone(), &args.at.namespace);
+async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
+    let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
     let list = api.list(&ListParams::default()).await;
     let list = list
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the update runs", &error))?;
     let mut runs = list.items;
-    runs.retain(|run| run.spec.placement_name == args.placement);
+    runs.retain(|run| run.spec.placement_name == key.name);
     runs.sort_by_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         (created, run.metadata.name.clone())
@@ -148,8 +194,8 @@ async fn runs(hub: &Writer, args: &Args) -> Result<Vec<UpdateRun>, Failure> {
 }
 
 /// Indexes of which every snapshot is there. Without their content, which may be large.
-async fn indexes(hub: &Writer, args: &Args) -> Result<BTreeSet<u64>, Failure> {
-    let (api, of) = owned::<Snapshot>(hub, args).await?;
+async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
+    let (api, of) = owned::<Snapshot>(hub, key).await?;
     let list = api.list_metadata(&of).await;
     let list = list
         .map_err(ApiError::from_kube)
@@ -178,8 +224,8 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
 }
 
 /// Indexes that clusters of the placement are to run.
-async fn running(hub: &Writer, args: &Args) -> Result<BTreeSet<u64>, Failure> {
-    let (api, of) = owned::<Binding>(hub, args).await?;
+async fn running(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
+    let (api, of) = owned::<Binding>(hub, key).await?;
     let list = api.list(&of).await;
     let list = list
         .map_err(ApiError::from_kube)
@@ -189,7 +235,7 @@ async fn running(hub: &Writer, args: &Args) -> Result<BTreeSet<u64>, Failure> {
         .iter()
         .filter(|binding| binding.spec.state != BindingState::Unscheduled);
     Ok(bound
-        .filter_map(|binding| index_of(&args.placement, &binding.spec.resource_snapshot_name))
+        .filter_map(|binding| index_of(&key.name, &binding.spec.resource_snapshot_name))
         .collect())
 }
 
@@ -291,8 +337,8 @@ fn goes_to(run: &UpdateRun, index: u64) -> bool {
         && wanted.and_then(|wanted| wanted.parse().ok()) == Some(index)
 }
 
-fn strategy(args: &Args, runs: &[UpdateRun]) -> Result<String, Failure> {
-    if let Some(name) = &args.strategy {
+fn strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
+    if let Some(name) = &request.strategy {
         return Ok(name.clone());
     }
     let newest = runs
@@ -301,19 +347,19 @@ fn strategy(args: &Args, runs: &[UpdateRun]) -> Result<String, Failure> {
     newest.ok_or_else(|| {
         format!(
             "placement {} has no update run to take the strategy from; name a strategy with --strategy",
-            args.placement
+            request.placement.name
         )
         .into()
     })
 }
 
 /// Whether the strategy is there; one that may not be read is left to the hub.
-async fn require_strategy(hub: &Writer, args: &Args, name: &str) -> Result<(), Failure> {
-    let api: Api<UpdateStrategy> = api_in(hub.client().clone(), &args.at.namespace);
+async fn require_strategy(hub: &Writer, key: &ObjectKey, name: &str) -> Result<(), Failure> {
+    let api: Api<UpdateStrategy> = api_in(hub.client().clone(), &key.namespace);
     match api.get_opt(name).await.map_err(ApiError::from_kube) {
         Ok(Some(_)) | Err(ApiError::Rejected(_)) => Ok(()),
         Ok(None) => {
-            let scope = args.at.scope();
+            let scope = Scope::of_namespace(Some(&key.namespace));
             let kind = UpdateStrategy::kind(&scope);
             Err(format!("there is no {kind} {name}; name another one with --strategy").into())
         }
@@ -341,7 +387,8 @@ fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
     format!("{}{tail}", of.trim_end_matches(['-', '.']))
 }
 
-async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
+/// Creates the run of a rollback.
+pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     let scope = Scope::of(new);
     let kind = ApiResource::erase::<UpdateRun>(&scope);
     let mut object = kube::core::DynamicObject::new(&new.name_any(), &kind);

@@ -1,9 +1,9 @@
 //! `windlass run`: staged update runs, as a person watches and steers them. It asks for no more rights than
 //! on the kinds of runs.
 
-mod act;
-mod text;
-mod view;
+pub mod act;
+pub mod text;
+pub mod view;
 mod watch;
 
 use std::time::Duration;
@@ -112,11 +112,6 @@ impl At {
         Ok(Writer::new(client, field_manager))
     }
 
-    /// The scope of the kinds that are meant.
-    pub fn scope(&self) -> Scope {
-        Scope::of_namespace(Some(&self.namespace))
-    }
-
     /// What another command about the same hub and namespace needs.
     pub fn flags(&self) -> String {
         let mut flags = String::new();
@@ -146,15 +141,19 @@ impl Which {
     }
 
     async fn read(&self, hub: &Writer) -> Result<UpdateRun, Failure> {
-        let run = self
-            .api(hub)
-            .get_opt(&self.run)
-            .await
-            .map_err(ApiError::from_kube)
-            .map_err(|error| refused("reading the run", &error, &self.at.namespace))?;
-        let hint = hint(&self.at.namespace);
-        run.ok_or_else(|| format!("there is no {}{hint}", text_of(&self.key())).into())
+        read(hub, &self.key()).await
     }
+}
+
+/// The run with that key.
+pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
+    let run = api_in::<UpdateRun>(hub.client().clone(), &key.namespace)
+        .get_opt(&key.name)
+        .await
+        .map_err(ApiError::from_kube)
+        .map_err(|error| refused("reading the run", &error, &key.namespace))?;
+    let hint = hint(&key.namespace);
+    run.ok_or_else(|| format!("there is no {}{hint}", text_of(key)).into())
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {

@@ -1,15 +1,15 @@
 //! `windlass status`: how placements fare, or one of them on each cluster; and how Addons and objects of other kinds
 //! do. Of each: what it waits for, since when, and when that times out.
 
-mod addon;
-mod alive;
-mod clock;
-mod component;
+pub mod addon;
+pub mod alive;
+pub mod clock;
+pub mod component;
 mod idle;
 mod missing;
-mod placement;
+pub mod placement;
 mod target;
-mod view;
+pub mod view;
 mod watch;
 
 use std::time::Duration;

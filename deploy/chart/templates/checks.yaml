@@ -1,6 +1,9 @@
 {{- if hasKey .Values.flags "metrics-bind-address" }}
 {{- fail "flags.metrics-bind-address would break the probes; set metrics.host and metrics.port" }}
 {{- end }}
+{{- range list "dashboard" "dashboard-bind-address" "dashboard-hosts" }}
+{{- if hasKey $.Values.flags . }}{{ fail (printf "flags.%s has no Service; set dashboard.enabled, dashboard.port and dashboard.hosts" .) }}{{ end }}
+{{- end }}
 {{- range $name, $required := dict "leader-elect" "true" "leader-election-namespace" "fleet-system" }}
 {{- if and (hasKey $.Values.flags $name) (ne (get $.Values.flags $name | toString) $required) }}
 {{- fail (printf "flags.%s must be %s, so that only one hub acts; remove the value" $name $required) }}

@@ -4,9 +4,15 @@
 {{- $port := int .Values.metrics.port }}
 {{- $args := concat (list "hub" (printf "--metrics-bind-address=%s:%d" $host $port)) (include "windlass.flags" . | fromJsonArray) }}
 {{- /* In a Pod, the hub also serves its pages on 0.0.0.0:8081, as KubeFleet does. That must not defeat these values. */}}
-{{- if and (or .Values.hostNetwork (ne $host "0.0.0.0") (eq $port 8081)) (not (hasKey .Values.flags "health-probe-bind-address")) }}
+{{- if and (or .Values.hostNetwork (ne $host "0.0.0.0") (eq $port 8081) (and .Values.dashboard.enabled (eq (int .Values.dashboard.port) 8081))) (not (hasKey .Values.flags "health-probe-bind-address")) }}
   {{- $args = append $args "--health-probe-bind-address=0" }}
 {{- end }}
+{{- with .Values.dashboard }}{{ if .enabled }}
+  {{- if eq (int .port) $port }}{{ fail "dashboard.port must differ from metrics.port" }}{{ end }}
+  {{- $names := concat (list "windlass-dashboard" "windlass-dashboard.fleet-system" "windlass-dashboard.fleet-system.svc") .hosts }}
+  {{- $args = concat $args (list "--dashboard" (printf "--dashboard-bind-address=%s:%d" $host (int .port)) (printf "--dashboard-hosts=%s" (join "," $names))) }}
+  {{- $_ := set $container "ports" (append $container.ports (dict "name" "dashboard" "containerPort" .port)) }}
+{{- end }}{{ end }}
 {{- $_ := set $container "args" $args }}
 {{- if not (has $host (list "" "0.0.0.0" "[::]")) }}
   {{- if not .Values.hostNetwork }}{{ fail "metrics.host must be 0.0.0.0 or [::] without hostNetwork, so that the probes reach the hub" }}{{ end }}
@@ -32,6 +38,12 @@
     {{- with $.Values.rbac.readRules }}{{ $_ := set $object "rules" . }}{{ end }}
   {{- end }}
   {{- include "windlass.print" (list $ .) }}
+  {{- if and (eq .kind "Service") $.Values.dashboard.enabled }}
+    {{- /* A Service of its own, so that an Ingress for it can't expose the metrics. */}}
+    {{- $ports := list (dict "name" "dashboard" "port" $.Values.dashboard.port "targetPort" "dashboard") }}
+    {{- $metadata := dict "name" "windlass-dashboard" "namespace" .metadata.namespace "labels" (dict "app.kubernetes.io/name" "windlass-dashboard") }}
+    {{- include "windlass.print" (list $ (dict "apiVersion" "v1" "kind" "Service" "metadata" $metadata "spec" (dict "selector" .spec.selector "ports" $ports))) }}
+  {{- end }}
 {{- end }}
 
 {{- if .Values.rbac.reportBack }}

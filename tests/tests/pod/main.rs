@@ -11,6 +11,7 @@ mod takeover;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use windlass_tests::dashboard::Http;
 use windlass_tests::programs::free_port;
 use windlass_tests::{eventually, within};
 
@@ -24,6 +25,7 @@ fn the_hub_lives_in_a_pod() {
     let cluster = Cluster::up("pod", 2);
     the_previous_version_is_installed(&cluster);
     it_runs_without_privileges(&cluster);
+    the_dashboard_asks_for_a_token(&cluster);
     a_standby_replaces_a_deleted_pod(&cluster);
     upgrades_and_rollbacks_include_the_crds(&cluster);
     it_survives_a_restart_of_the_node(&cluster);
@@ -92,6 +94,31 @@ fn it_runs_without_privileges(cluster: &Cluster) {
     }
 }
 
+/// The Pod's own ServiceAccount could read the fleet.
+fn the_dashboard_asks_for_a_token(cluster: &Cluster) {
+    let port = cluster.get(
+        "service windlass-dashboard -n fleet-system",
+        "{.spec.ports[0].port}",
+    );
+    let dashboard = Http::at(port.parse().unwrap());
+    assert_eq!(dashboard.get("/", &[]).0, 401);
+    for (account, code, text) in [
+        ("windlass", 200, "member-2"),
+        ("default", 403, "Missing permission"),
+    ] {
+        cluster.run("kubectl create serviceaccount default -n fleet-system || true");
+        let token = cluster.run(&format!("kubectl create token {account} -n fleet-system"));
+        let page = dashboard.get(
+            "/",
+            &[("authorization", &format!("Bearer {}", token.trim()))],
+        );
+        assert!(
+            page.0 == code && page.1.contains(text),
+            "{account}: {page:?}"
+        );
+    }
+}
+
 /// The standby is a copy of the Pod on another port.
 fn a_standby_replaces_a_deleted_pod(cluster: &Cluster) {
     let mut spec: Value = serde_json::from_str(&cluster.get(
@@ -101,6 +128,8 @@ fn a_standby_replaces_a_deleted_pod(cluster: &Cluster) {
     .unwrap();
     let port = free_port();
     spec["containers"][0]["args"][1] = json!(format!("--metrics-bind-address=127.0.0.1:{port}"));
+    let args = spec["containers"][0]["args"].as_array_mut().unwrap();
+    args.retain(|arg| arg != "--dashboard");
     spec["containers"][0]["ports"] = json!([{"name": "http", "containerPort": port}]);
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "standby", "namespace": "fleet-system"}, "spec": spec});
     cluster.fleet.apply("hub", &pod.to_string());

@@ -60,6 +60,7 @@ impl Cluster {
                 {"name": "KUBERNETES_SERVICE_PORT", "value": port},
             ],
             "metrics": {"host": "127.0.0.1", "port": free_port()},
+            "dashboard": {"enabled": true, "port": free_port()},
             "flags": {"cluster-unhealthy-threshold": "10s"},
             "replicas": 1,
         });

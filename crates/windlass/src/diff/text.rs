@@ -32,9 +32,14 @@ fn of_object(cluster: &str, object: &ObjectPreview) -> String {
     if between(id, hub, member).is_empty() {
         return String::new();
     }
-    let before = yaml(id, masked(id, "", member, hub, "before"));
-    let after = yaml(id, masked(id, "", hub, member, "after"));
+    let [before, after] = versions(id, member, hub);
     unified((cluster, "live"), id, &before, &after)
+}
+
+/// Two versions of an object as YAML, without secret values. A version that is null gives no text.
+pub fn versions(id: &ManifestId, before: &Value, after: &Value) -> [String; 2] {
+    [(before, after, "before"), (after, before, "after")]
+        .map(|(value, other, mark)| yaml(id, masked(id, "", value, other, mark)))
 }
 
 /// A status has only the fields that differ, so each is a line.
@@ -80,8 +85,21 @@ fn header((cluster, source): (&str, &str), id: &ManifestId) -> String {
 
 /// One version without secret values. Those that differ from the `other` version get a mark.
 fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str) -> Value {
+    // Envelopes and lists can contain whole Secrets.
+    let is_inner_secret = !path.is_empty()
+        && value["kind"] == "Secret"
+        && value["apiVersion"] == "v1"
+        && (value["data"].is_object() || value["stringData"].is_object());
+    let is_hidden = is_inner_secret || is_secret(&id.group, &id.kind, path);
     match value {
-        Value::Object(fields) => {
+        Value::Array(items) if !is_hidden => {
+            let each = items
+                .iter()
+                .enumerate()
+                .map(|(at, value)| masked(id, &format!("{path}/{at}"), value, &other[at], mark));
+            Value::Array(each.collect())
+        }
+        Value::Object(fields) if !is_inner_secret => {
             let fields = fields.iter().filter(|(_, value)| !value.is_null());
             let each = fields.map(|(key, value)| {
                 (
@@ -91,7 +109,7 @@ fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str)
             });
             Value::Object(each.collect())
         }
-        _ if value.is_null() || !is_secret(&id.group, &id.kind, path) => value.clone(),
+        _ if value.is_null() || !is_hidden => value.clone(),
         _ if value == other || other.is_null() => json!("***"),
         _ => json!(format!("*** ({mark})")),
     }

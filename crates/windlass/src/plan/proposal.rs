@@ -37,7 +37,7 @@ pub fn read_file(path: &Path) -> Result<Value, Failure> {
 }
 
 /// The one placement among objects.
-fn the_placement(objects: Vec<Value>) -> Result<Value, String> {
+pub fn the_placement(objects: Vec<Value>) -> Result<Value, String> {
     let mut found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
     match found.len() {
         1 => Ok(found.remove(0)),

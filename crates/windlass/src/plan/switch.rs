@@ -13,7 +13,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::cli::Failure;
-use crate::comparison::{Compared, Comparison};
+use crate::comparison::{Compared, Comparison, Objects};
 use crate::members::Members;
 use crate::table::{cells, line, table};
 
@@ -64,6 +64,7 @@ pub async fn read(hub: &Client, state: &HubState) -> Result<Vec<Switch>, Failure
     let comparison = Comparison {
         placement,
         question: Question::Delivery,
+        objects: Objects::All,
         members: Members::new(hub, state.picture.clusters.clone())?,
         member: None,
     };

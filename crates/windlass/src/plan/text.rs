@@ -130,7 +130,8 @@ fn clusters(clusters: &[Cluster], all: bool) -> String {
     text
 }
 
-fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
+/// What a group of clusters gets, in lines.
+pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     if let Some(fault) = &variant.fault {
         return of_fault(fault, &variant.clusters, clusters);
     }
@@ -200,6 +201,12 @@ fn rollout(rollout: &Rollout) -> String {
     for (number, step) in rollout.steps.iter().enumerate() {
         let _ = writeln!(text, "{}. {}", number + 1, of_step(step));
     }
+    text + &end(rollout)
+}
+
+/// How a rollout ends, in one or more lines.
+pub fn end(rollout: &Rollout) -> String {
+    let mut text = String::new();
     match &rollout.end {
         End::Complete if rollout.steps.is_empty() => text.push_str("nothing changes on any cluster\n"),
         End::Complete => text.push_str(
@@ -236,7 +243,8 @@ fn rollout(rollout: &Rollout) -> String {
     text
 }
 
-fn of_step(step: &[Change]) -> String {
+/// What changes in a step of a rollout.
+pub fn of_step(step: &[Change]) -> String {
     let kinds = [
         (Kind::Add, "add"),
         (Kind::Update, "update"),

@@ -4,10 +4,10 @@
 use kube::Resource;
 use kube::core::ApiResource;
 use serde_json::{Value, json};
-use windlass_api::Condition;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::run::{RunState, TaskType};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
+use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions;
@@ -21,14 +21,14 @@ use crate::table::line;
 const TRIES: usize = 5;
 
 /// What a command has to do.
-enum Step {
+pub enum Step {
     /// Nothing: what is said is why.
     Nothing(String),
     /// The state changes to this.
     To(RunState),
 }
 
-pub async fn stop(of: &Which) -> Result<(), Failure> {
+pub(super) async fn stop(of: &Which) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
@@ -47,7 +47,8 @@ pub async fn stop(of: &Which) -> Result<(), Failure> {
     Ok(())
 }
 
-fn stopping(run: &UpdateRun) -> Result<Step, Failure> {
+/// What it takes to stop a run.
+pub fn stopping(run: &UpdateRun) -> Result<Step, Failure> {
     let view = view::of(run);
     let name = &view.run;
     if view.ended || view.state == Phase::Deleting {
@@ -66,7 +67,7 @@ fn stopping(run: &UpdateRun) -> Result<Step, Failure> {
     }
 }
 
-pub async fn resume(of: &Which) -> Result<(), Failure> {
+pub(super) async fn resume(of: &Which) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
@@ -95,7 +96,8 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
     Ok(())
 }
 
-fn resuming(run: &UpdateRun) -> Result<Step, Failure> {
+/// What it takes to start or resume a run.
+pub fn resuming(run: &UpdateRun) -> Result<Step, Failure> {
     let view = view::of(run);
     if view.ended || view.state == Phase::Deleting {
         return Err(over(&view, "it can't be resumed; create another run").into());
@@ -111,7 +113,7 @@ fn resuming(run: &UpdateRun) -> Result<Step, Failure> {
 }
 
 /// Other runs of the same placement that are under way. Not being allowed to look is no reason to stop.
-async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
+pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
     let runs = api_in::<UpdateRun>(hub.client().clone(), namespace)
         .list(&kube::api::ListParams::default())
@@ -140,7 +142,8 @@ fn over(view: &View, so: &str) -> String {
     )
 }
 
-async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
+/// Changes `spec.state`, unless somebody else has changed it since the run was read.
+pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
     let mut patch = Vec::new();
     // Somebody else may have said something else meanwhile.
     if let Some(before) = run.spec.state {
@@ -160,54 +163,76 @@ async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(),
     }
 }
 
-pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
+pub(super) async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let run = of.read(&hub).await?;
     let view = view::of(&run);
-    let (stage, request) = match asked(&view, stage, &of.at.flags())? {
+    let flags = of.at.flags();
+    let (stage, request) = match asked(&view, stage, &flags)? {
         Asked::Already(message) => return cli::print(&format!("{message}\n")),
         Asked::Pending(stage, request) => (stage, request),
     };
+    match approve_request(&hub, &run, &request, "windlass run approve").await? {
+        Approved::Before => print_line(&format!(
+            "stage {stage} is already approved; the hub continues in a moment"
+        )),
+        Approved::By(user) => {
+            print_line(&approved(&stage, &request, user.as_deref()));
+            if view.state == Phase::Stopped {
+                print_line(&format!(
+                    "The run is stopped: the approval takes effect when you resume it (windlass run resume \
+                     {}{flags})",
+                    of.run
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The result of an approval.
+pub enum Approved {
+    /// Somebody was faster.
+    Before,
+    /// By this user, if the API server records that.
+    By(Option<String>),
+}
+
+/// Approves a request of a run. The condition's message names the `tool`.
+pub async fn approve_request(
+    hub: &Writer,
+    run: &UpdateRun,
+    request: &str,
+    tool: &str,
+) -> Result<Approved, Failure> {
+    let key = ObjectKey::of(run);
     for _ in 0..TRIES {
-        let live = read_request(&hub, of, &request).await?;
-        if live.spec.parent_stage_rollout != of.run {
+        let live = read_request(hub, &key.namespace, request).await?;
+        if live.spec.parent_stage_rollout != key.name {
             return Err(format!(
                 "approval request {request} belongs to run {}, not to this one",
                 live.spec.parent_stage_rollout
             )
             .into());
         }
-        if is_of_another(&live, &run) {
+        if is_of_another(&live, run) {
             return Err(format!(
                 "approval request {request} belongs to an earlier run with this name. The hub recreates it; try \
                  again in a moment"
             )
             .into());
         }
-        let Some(patch) = approval(&live, clock::now()) else {
-            print_line(&format!(
-                "stage {stage} is already approved; the hub continues in a moment"
-            ));
-            return Ok(());
+        let Some(patch) = approval(&live, tool, clock::now()) else {
+            return Ok(Approved::Before);
         };
         let patch = serde_json::from_value(patch)?;
         let kind = ApiResource::erase::<ApprovalRequest>(&Scope::of(&live));
         let namespace = live.metadata.namespace.as_deref();
-        let sent = hub.json_patch_status_dyn(&kind, namespace, &request, &patch);
+        let sent = hub.json_patch_status_dyn(&kind, namespace, request, &patch);
         match sent.await {
             Ok(answer) => {
                 let by = answer.data.pointer("/status/approvedBy");
-                let by = by.and_then(Value::as_str);
-                print_line(&approved(&stage, &request, by));
-                if view.state == Phase::Stopped {
-                    let flags = of.at.flags();
-                    print_line(&format!(
-                        "The run is stopped: the approval takes effect when you resume it (windlass run resume \
-                         {}{flags})",
-                        of.run
-                    ));
-                }
-                return Ok(());
+                return Ok(Approved::By(by.and_then(Value::as_str).map(str::to_owned)));
             }
             Err(ApiError::Conflict(_)) => {}
             Err(error) => return Err(api_failure("approving", &error)),
@@ -224,8 +249,12 @@ fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
     format!("{request} is approved{by} (stage {stage})")
 }
 
-async fn read_request(hub: &Writer, of: &Which, name: &str) -> Result<ApprovalRequest, Failure> {
-    let api = api_in::<ApprovalRequest>(hub.client().clone(), &of.at.namespace);
+async fn read_request(
+    hub: &Writer,
+    namespace: &str,
+    name: &str,
+) -> Result<ApprovalRequest, Failure> {
+    let api = api_in::<ApprovalRequest>(hub.client().clone(), namespace);
     let found = api.get_opt(name).await.map_err(ApiError::from_kube);
     let found = found.map_err(|error| api_failure("reading the approval request", &error))?;
     found.ok_or_else(|| {
@@ -337,7 +366,7 @@ fn not_pending(view: &View, stage: &str) -> Result<Asked, Failure> {
 }
 
 /// The patch that approves a request as it was read; none when it is approved.
-fn approval(live: &ApprovalRequest, now: jiff::Timestamp) -> Option<Value> {
+fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
     let list = live
         .status
         .as_ref()
@@ -361,7 +390,7 @@ fn approval(live: &ApprovalRequest, now: jiff::Timestamp) -> Option<Value> {
             status: Status::True,
             // KubeFleet's kubectl plugin gives the same reason.
             reason: &format!("{}Approved", ApprovalRequest::kind(&Scope::of(live))),
-            message: "Approved with windlass run approve".to_owned(),
+            message: format!("Approved with {tool}"),
             observed_generation: live.metadata.generation,
         },
         now,
@@ -480,7 +509,7 @@ mod tests {
             ("web", "ApprovalRequestApproved"),
         ] {
             let live = request().within(namespace);
-            let patch = approval(&live, now).unwrap();
+            let patch = approval(&live, "windlass run approve", now).unwrap();
             let condition = patch.pointer("/1/value/conditions/0").unwrap();
             assert_eq!(condition["type"], "Approved");
             assert_eq!(condition["status"], "True");
@@ -489,7 +518,7 @@ mod tests {
             assert_eq!(patch.pointer("/0/value").unwrap(), "7");
             let mut approved = live;
             approved.status = serde_json::from_value(json!({ "conditions": [condition] })).unwrap();
-            assert_eq!(approval(&approved, now), None);
+            assert_eq!(approval(&approved, "windlass run approve", now), None);
         }
     }
 
@@ -498,9 +527,14 @@ mod tests {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         let mut left = request();
         left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
-        let patch = approval(&left, now).unwrap();
+        let patch = approval(&left, "windlass run approve", now).unwrap();
         let removed = json!({ "op": "remove", "path": "/status/approvedBy" });
         assert_eq!(patch.pointer("/2"), Some(&removed));
-        assert_eq!(approval(&request(), now).unwrap().pointer("/2"), None);
+        assert_eq!(
+            approval(&request(), "windlass run approve", now)
+                .unwrap()
+                .pointer("/2"),
+            None
+        );
     }
 }

@@ -91,7 +91,8 @@ pub fn progress(run: &View) -> String {
     text
 }
 
-fn reported(counts: Counts) -> String {
+/// How many clusters are done, in words.
+pub fn reported(counts: Counts) -> String {
     let mut text = format!("{} of {} clusters done", counts.done, counts.total);
     for (count, what) in [(counts.failed, "failed"), (counts.skipped, "skipped")] {
         if count > 0 {
@@ -175,7 +176,8 @@ fn stages(stages: &[Stage], now: Timestamp) -> String {
     table(&rows)
 }
 
-const fn state(state: StageState) -> &'static str {
+/// The word for the state of a stage.
+pub const fn state(state: StageState) -> &'static str {
     match state {
         StageState::Pending => "Pending",
         StageState::Updating => "Updating",

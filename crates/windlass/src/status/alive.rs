@@ -22,12 +22,17 @@ pub async fn warning(client: &Client, now: Timestamp) -> String {
     })
 }
 
-/// When the hub stopped renewing its lease; none while it does. Clocks may differ by as long as the lease lasts.
-fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
+/// When the hub stopped renewing its lease; none while it does.
+pub fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
+    let renewed = lease.spec.as_ref()?.renew_time.as_ref()?.0;
+    (now > overdue(lease)?).then_some(renewed)
+}
+
+/// After this moment, a hub that has not renewed its lease has stopped. Clocks may differ by as long as the lease lasts.
+pub fn overdue(lease: &Lease) -> Option<Timestamp> {
     let spec = lease.spec.as_ref()?;
-    let renewed = spec.renew_time.as_ref()?.0;
     let lasts = SignedDuration::from_secs(i64::from(spec.lease_duration_seconds.unwrap_or(15)));
-    (now.duration_since(renewed) > lasts + lasts).then_some(renewed)
+    spec.renew_time.as_ref()?.0.checked_add(lasts + lasts).ok()
 }
 
 #[cfg(test)]

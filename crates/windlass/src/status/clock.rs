@@ -97,18 +97,20 @@ pub async fn read(client: &Client, placement: &Placement) -> Result<Clocks, ApiE
         .await
         .map_err(ApiError::from_kube)?
         .items;
-    Ok(of(placement, &bindings, &clusters))
+    Ok(of(placement, bindings.iter(), clusters.iter()))
 }
 
 /// The same, of what was read.
-fn of(placement: &Placement, bindings: &[Binding], clusters: &[MemberCluster]) -> Clocks {
+pub fn of<'a>(
+    placement: &Placement,
+    bindings: impl Iterator<Item = &'a Binding>,
+    clusters: impl Iterator<Item = &'a MemberCluster>,
+) -> Clocks {
     let limit = timeout(placement.spec.strategy.as_ref());
     let reachable: HashMap<String, Timestamp> = clusters
-        .iter()
         .filter_map(|cluster| Some((cluster.name_any(), reachable_since(cluster)?)))
         .collect();
     bindings
-        .iter()
         .filter(|binding| binding.metadata.deletion_timestamp.is_none())
         .filter_map(|binding| {
             let cluster = &binding.spec.target_cluster;
@@ -221,12 +223,13 @@ mod tests {
         ];
         let clocks = of(
             &placement,
-            &[
+            [
                 binding("east", false),
                 binding("north", false),
                 binding("west", true),
-            ],
-            &clusters,
+            ]
+            .iter(),
+            clusters.iter(),
         );
         let ends = |cluster: &str| clocks.get(cluster).map(|running| running.ends);
         let in_an_hour: Timestamp = "2026-01-01T01:02:00Z".parse().unwrap();

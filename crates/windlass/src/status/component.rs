@@ -266,33 +266,33 @@ fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct View<'a> {
-    kind: &'a str,
+    pub kind: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    namespace: Option<&'a str>,
-    name: &'a str,
-    health: &'a str,
+    pub namespace: Option<&'a str>,
+    pub name: &'a str,
+    pub health: &'a str,
     /// Null when it is Current.
-    why: Option<String>,
+    pub why: Option<String>,
     /// Null when it has no word for it.
-    state: Option<&'a str>,
+    pub state: Option<&'a str>,
     #[serde(flatten)]
-    ready: Option<ConditionView<'a>>,
+    pub ready: Option<ConditionView<'a>>,
     /// Null while nothing is waited for.
-    processing_since: Option<Time>,
-    processing_digest: Option<&'a str>,
+    pub processing_since: Option<Time>,
+    pub processing_digest: Option<&'a str>,
     /// Null also when it never times out.
-    processing_deadline: Option<Time>,
+    pub processing_deadline: Option<Time>,
 }
 
 /// The Ready condition, in the same format as a placement's conditions.
 #[derive(Serialize)]
-struct ConditionView<'a> {
-    condition: &'static str,
-    status: &'a str,
-    reason: &'a str,
-    message: &'a str,
+pub struct ConditionView<'a> {
+    pub condition: &'static str,
+    pub status: &'a str,
+    pub reason: &'a str,
+    pub message: &'a str,
     /// Null when it does not say.
-    since: Option<Time>,
+    pub since: Option<Time>,
 }
 
 #[cfg(test)]

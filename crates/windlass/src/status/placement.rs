@@ -1,6 +1,7 @@
 //! Placements as people see them.
 
 use std::fmt::Write;
+use std::iter::once;
 
 use jiff::Timestamp;
 use windlass_aggregator::readiness::is_summary;
@@ -152,7 +153,7 @@ pub fn of_clusters(
 
 /// What a person should know though all that is placed is well: what the hub adds to its verdict on the clusters, such as
 /// why the present content can't go out, and what protection keeps.
-fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
+pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
     let scope = Scope::of(placement);
     let status = placement.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
@@ -213,10 +214,7 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
 /// The condition that summarizes the state of a cluster.
 pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
     let conditions = entry.conditions.as_deref().unwrap_or_default();
-    summary_condition(
-        conditions,
-        &[&[SCHEDULED], chain(Stage::as_str).as_slice()].concat(),
-    )
+    summary_condition(conditions, once(SCHEDULED).chain(chain(Stage::as_str)))
 }
 
 /// The condition that tells how a placement as a whole stands.
@@ -233,14 +231,8 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
         return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
     }
     let scope = Scope::of(placement);
-    summary_condition(
-        conditions,
-        &[
-            &[placement_scheduled(scope)],
-            chain(|stage| stage.placement_type(scope)).as_slice(),
-        ]
-        .concat(),
-    )
+    let stages = chain(move |stage| stage.placement_type(scope));
+    summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))
 }
 
 /// What is said of each cluster.
@@ -278,19 +270,21 @@ pub fn selected(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
 }
 
 /// The stages in the order in which they follow each other.
-fn chain(name: impl Fn(Stage) -> &'static str) -> Vec<&'static str> {
+fn chain(
+    name: impl Fn(Stage) -> &'static str + Clone,
+) -> impl DoubleEndedIterator<Item = &'static str> + Clone {
     Stage::APPLY
         .into_iter()
         .chain([Stage::DiffReported])
         .map(name)
-        .collect()
 }
 
 /// The first condition that is not True, or else the last one.
-fn summary_condition<'a>(conditions: &'a [Condition], types: &[&str]) -> Option<&'a Condition> {
-    let mut known = types
-        .iter()
-        .filter_map(|type_| conditions.iter().find(|c| c.type_ == *type_));
+fn summary_condition(
+    conditions: &[Condition],
+    types: impl DoubleEndedIterator<Item = &'static str> + Clone,
+) -> Option<&Condition> {
+    let mut known = types.filter_map(|type_| conditions.iter().find(|c| c.type_ == type_));
     let last = known.clone().next_back();
     known.find(|condition| condition.status != "True").or(last)
 }

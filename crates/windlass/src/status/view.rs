@@ -1,4 +1,4 @@
-//! `-o json`: what the tables show, for programs.
+//! The view model of a placement. `-o json` prints it, and the dashboard draws it.
 
 use serde::Serialize;
 use windlass_api::conditions::{Stage, placement_scheduled};
@@ -7,49 +7,68 @@ use windlass_api::scoped::Placement;
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, Time};
 
-use super::clock::{Clocks, Running};
+use super::clock::{Clocks, Ends, Running};
 use super::placement::{cluster_summary_condition, counts, entries, of_placement};
 
 /// A placement.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct View<'a> {
-    placement: &'a str,
+    pub placement: &'a str,
     /// Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
-    namespace: Option<&'a str>,
+    pub namespace: Option<&'a str>,
     /// Index of the snapshot that it is at; null while clusters disagree.
-    index: Option<&'a str>,
+    pub index: Option<&'a str>,
     /// Whether that is available, or reported on, everywhere, and reflects the placement as it is.
-    complete: bool,
-    available_clusters: usize,
-    selected_clusters: usize,
+    pub complete: bool,
+    pub available_clusters: usize,
+    pub selected_clusters: usize,
     #[serde(flatten)]
-    summary: Option<ConditionView<'a>>,
-    clusters: Vec<Cluster<'a>>,
+    pub summary: Option<ConditionView<'a>>,
+    pub clusters: Vec<Cluster<'a>>,
 }
 
 #[derive(Serialize)]
-struct Cluster<'a> {
+pub struct Cluster<'a> {
     /// Null for a slot that found none.
-    cluster: Option<&'a str>,
-    index: Option<&'a str>,
+    pub cluster: Option<&'a str>,
+    pub index: Option<&'a str>,
     #[serde(flatten)]
-    summary: Option<ConditionView<'a>>,
+    pub summary: Option<ConditionView<'a>>,
     /// Absent where clocks are not read.
     #[serde(flatten)]
-    clock: Option<Clock<'a>>,
+    pub clock: Option<Clock<'a>>,
+    /// Its conditions and its lists of objects.
+    #[serde(skip)]
+    pub entry: &'a PerClusterPlacementStatus,
+}
+
+impl<'a> Cluster<'a> {
+    pub fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
+        let cluster = entry.cluster_name.as_deref();
+        Self {
+            cluster,
+            index: entry.observed_resource_index.as_deref(),
+            summary: cluster_summary_condition(entry).map(ConditionView::of),
+            clock: clocks.map(|clocks| Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))),
+            entry,
+        }
+    }
 }
 
 /// The processing clock of a cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Clock<'a> {
+pub struct Clock<'a> {
     /// Null while nothing is waited for.
-    processing_since: Option<Time>,
-    processing_digest: Option<&'a str>,
+    pub processing_since: Option<Time>,
+    pub processing_digest: Option<&'a str>,
     /// Null also when it does not time out, or not while the cluster does not answer.
-    processing_deadline: Option<Time>,
+    pub processing_deadline: Option<Time>,
+    /// Also says why there is no deadline.
+    #[serde(skip)]
+    pub ends: Option<Ends>,
 }
 
 impl<'a> Clock<'a> {
@@ -58,22 +77,23 @@ impl<'a> Clock<'a> {
             processing_since: running.map(|running| Time(running.since)),
             processing_digest: running.and_then(|running| running.digest.as_deref()),
             processing_deadline: running.and_then(Running::deadline).map(Time),
+            ends: running.map(|running| running.ends),
         }
     }
 }
 
 /// The condition that summarizes a status.
 #[derive(Serialize)]
-struct ConditionView<'a> {
-    condition: &'a str,
-    status: &'a str,
-    reason: &'a str,
-    message: &'a str,
-    since: &'a Time,
+pub struct ConditionView<'a> {
+    pub condition: &'a str,
+    pub status: &'a str,
+    pub reason: &'a str,
+    pub message: &'a str,
+    pub since: &'a Time,
 }
 
 impl<'a> ConditionView<'a> {
-    fn of(condition: &'a Condition) -> Self {
+    pub fn of(condition: &'a Condition) -> Self {
         Self {
             condition: &condition.type_,
             status: &condition.status,
@@ -87,10 +107,8 @@ impl<'a> ConditionView<'a> {
 /// What is to be told of a placement; with the clocks of its clusters, if they were read.
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
     let (available_clusters, selected_clusters) = counts(placement);
-    let cluster =
-        |entry: &'_ PerClusterPlacementStatus| -> Option<String> { entry.cluster_name.clone() };
     let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
-    sorted.sort_by_key(|entry| (entry.cluster_name.is_none(), cluster(entry)));
+    sorted.sort_by_key(|entry| (entry.cluster_name.is_none(), entry.cluster_name.as_deref()));
     View {
         placement: placement.metadata.name.as_deref().unwrap_or_default(),
         namespace: placement.metadata.namespace.as_deref(),
@@ -104,15 +122,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         summary: of_placement(placement).map(ConditionView::of),
         clusters: sorted
             .into_iter()
-            .map(|entry| Cluster {
-                cluster: entry.cluster_name.as_deref(),
-                index: entry.observed_resource_index.as_deref(),
-                summary: cluster_summary_condition(entry).map(ConditionView::of),
-                clock: clocks.map(|clocks| {
-                    let cluster = entry.cluster_name.as_ref();
-                    Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))
-                }),
-            })
+            .map(|entry| Cluster::of(entry, clocks))
             .collect(),
     }
 }

@@ -1,0 +1,97 @@
+//! Approves, stops, resumes and rolls back, with the same code as the commands.
+//!
+//! A confirmation page carries a digest of its question. The action runs only if the question is still the same, so
+//! a page that stayed open can't approve another stage or roll back to another version.
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_cluster::Writer;
+use windlass_plan::owner::placement_of_run;
+
+use super::model::run::Question;
+use super::route::Action;
+use crate::cli::Failure;
+use crate::rollback::{self, Plan};
+use crate::run::act::{self, Step};
+use crate::run::{self, view};
+
+/// An action that is possible now.
+pub struct Prepared {
+    pub question: Question,
+    run: UpdateRun,
+    write: Write,
+}
+
+enum Write {
+    Approval(String),
+    State(RunState),
+    Create(Box<UpdateRun>),
+}
+
+/// Reads the run, and finds out what the action would do.
+pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Prepared, Failure> {
+    let run = run::read(hub, key).await?;
+    let state = |step| match step {
+        Step::To(state) => Ok(Write::State(state)),
+        Step::Nothing(why) => Err(why),
+    };
+    let (question, write) = match action {
+        Action::Approve(request) => {
+            let question = Question::approve(&run, &view::of(&run), &request);
+            let late = || format!("{key} does not wait for approval request {request}");
+            (question.ok_or_else(late)?, Write::Approval(request))
+        }
+        Action::Stop => (Question::stop(&run), state(act::stopping(&run)?)?),
+        Action::Resume => {
+            let write = state(act::resuming(&run)?)?;
+            (Question::resume(&run, &act::others(hub, &run).await), write)
+        }
+        Action::Rollback => {
+            let request = rollback::Request {
+                placement: placement_of_run(&run),
+                to: None,
+                strategy: None,
+            };
+            match rollback::plan(hub, &request).await? {
+                Plan::Create(plan) => (
+                    Question::rollback(&run, &plan),
+                    Write::Create(Box::new(plan.run)),
+                ),
+                Plan::UnderWay(name, index) => {
+                    return Err(format!("{name} already rolls back to version {index}").into());
+                }
+            }
+        }
+    };
+    Ok(Prepared {
+        question,
+        run,
+        write,
+    })
+}
+
+impl Prepared {
+    /// Returns the run that shows the result.
+    pub async fn carry_out(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
+        if self.question.digest() != confirmed {
+            return Err(format!(
+                "{} has changed since you were asked; check it and try again",
+                self.run.name_any()
+            )
+            .into());
+        }
+        match &self.write {
+            Write::Approval(request) => {
+                drop(act::approve_request(hub, &self.run, request, "the dashboard").await?)
+            }
+            Write::State(state) => act::set_state(hub, &self.run, *state).await?,
+            Write::Create(new) => {
+                rollback::create(hub, new).await?;
+                return Ok(ObjectKey::of(&**new));
+            }
+        }
+        Ok(ObjectKey::of(&self.run))
+    }
+}

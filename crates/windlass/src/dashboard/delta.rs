@@ -1,0 +1,103 @@
+//! The changed parts of a page. The browser keeps the parts that it has received, and builds the next version from
+//! them, so a change of one row in a table of thousands costs about as much as that row.
+
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use serde::Serialize;
+
+/// A part begins at each of these. Text is escaped, so they occur only as tags.
+const BOUNDARIES: [&str; 5] = ["<tr", "</tbody", "<li", "<section", "<pre"];
+
+/// One step in building a page.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub enum Step<'a> {
+    /// The previous version's parts from the first number to just before the second.
+    Keep(usize, usize),
+    New(&'a str),
+}
+
+/// The hashes of the parts that a browser has.
+#[derive(Default)]
+pub struct Sent(Vec<u64>);
+
+impl Sent {
+    /// The steps that lead to this version; none if the browser already has it.
+    pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Step<'a>>> {
+        let parts = parts(html);
+        let hashes: Vec<u64> = parts.iter().map(hash).collect();
+        if hashes == self.0 {
+            return None;
+        }
+        let known: HashMap<u64, usize> = self.0.iter().copied().zip(0..).collect();
+        let mut steps = Vec::new();
+        for (part, hash) in parts.into_iter().zip(&hashes) {
+            match (steps.last_mut(), known.get(hash)) {
+                (Some(Step::Keep(_, end)), _) if self.0.get(*end) == Some(hash) => *end += 1,
+                (_, Some(at)) => steps.push(Step::Keep(*at, at + 1)),
+                (_, None) => steps.push(Step::New(part)),
+            }
+        }
+        self.0 = hashes;
+        Some(steps)
+    }
+}
+
+pub fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn parts(html: &str) -> Vec<&str> {
+    let is_boundary = |at: &usize| BOUNDARIES.iter().any(|tag| html[*at..].starts_with(tag));
+    let ends = html
+        .match_indices('<')
+        .map(|(at, _)| at)
+        .filter(is_boundary);
+    let mut start = 0;
+    let part = |end| &html[std::mem::replace(&mut start, end)..end];
+    ends.chain([html.len()]).map(part).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn table(rows: impl IntoIterator<Item = u16>) -> String {
+        let rows: String = rows
+            .into_iter()
+            .map(|row| format!("<tr><td>é{row}</td></tr>"))
+            .collect();
+        format!("<tbody>{rows}</tbody>")
+    }
+
+    #[test]
+    fn one_changed_row_of_a_thousand_is_all_that_is_sent() {
+        let mut sent = Sent::default();
+        sent.update(&table(0..1000));
+        assert_eq!(sent.update(&table(0..1000)), None);
+        let next = table((0..1000).map(|row| if row == 500 { 7777 } else { row }));
+        let steps = serde_json::to_string(&sent.update(&next)).unwrap();
+        assert_eq!(steps, r#"[[0,501],"<tr><td>é7777</td></tr>",[502,1002]]"#);
+    }
+
+    proptest! {
+        #[test]
+        fn the_browser_ends_with_each_version(versions in prop::collection::vec(prop::collection::vec(0..8u16, 0..12), 1..6)) {
+            let (mut sent, mut browser) = (Sent::default(), Vec::<String>::new());
+            for html in versions.into_iter().map(table) {
+                if let Some(steps) = sent.update(&html) {
+                    browser = steps.into_iter().flat_map(|step| match step {
+                        Step::Keep(from, to) => browser[from..to].to_vec(),
+                        Step::New(part) => vec![part.to_owned()],
+                    }).collect();
+                }
+                prop_assert_eq!(browser.concat(), html);
+            }
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Draws a page, and draws it again when something that it shows changes.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::sse::Event;
+use futures::{FutureExt, Stream, stream};
+use parking_lot::Mutex;
+use serde_json::json;
+use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
+use windlass_cluster::clock;
+use windlass_hub::ApiFilter;
+
+use super::delta::{Sent, hash};
+use super::feed::Feeds;
+use super::html::{self, Content};
+use super::model::notice::Problem;
+use super::pages::{self, Draw};
+use super::reader::Reader;
+use super::route::Route;
+use super::viewer::Viewer;
+
+/// Drawn pages that are kept for other viewers.
+const KEPT: usize = 16;
+/// Previews, diffs and actions that run at the same time.
+const JOBS: usize = 4;
+/// Open pages.
+const STREAMS: usize = 500;
+/// The longest pause after an expensive page, before its next version.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+type Drawing = Arc<OnceCell<Content>>;
+
+pub struct Painter {
+    pub filter: ApiFilter,
+    feeds: Arc<Feeds>,
+    recent: Mutex<VecDeque<(u64, Drawing)>>,
+    /// One page is drawn at a time, so that viewers can't take more than one core from a hub.
+    drawing: Semaphore,
+    jobs: Arc<Semaphore>,
+    streams: Arc<Semaphore>,
+}
+
+/// A page that was read but not drawn yet.
+struct Read {
+    /// Equal versions give equal pages.
+    version: u64,
+    draw: Result<Draw, Problem>,
+}
+
+impl Painter {
+    pub fn new(filter: ApiFilter) -> Arc<Self> {
+        Arc::new(Self {
+            filter,
+            feeds: Feeds::new(),
+            recent: Mutex::default(),
+            drawing: Semaphore::new(1),
+            jobs: Arc::new(Semaphore::new(JOBS)),
+            streams: Arc::new(Semaphore::new(STREAMS)),
+        })
+    }
+
+    /// A page and its version.
+    pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
+        let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
+        let read = self.read(route, &mut reader).await;
+        let version = read.version;
+        (self.draw(route, read, &reader).await, version)
+    }
+
+    /// The changes of a page of which the browser has this version; none if too many pages are open.
+    pub fn follow(
+        self: &Arc<Self>,
+        route: Route,
+        viewer: Arc<Viewer>,
+        version: Option<u64>,
+    ) -> Option<impl Stream<Item = Result<Event, Infallible>> + use<>> {
+        let page = OpenPage {
+            _place: Arc::clone(&self.streams).try_acquire_owned().ok()?,
+            reader: Reader::new(Arc::clone(&self.feeds), viewer),
+            painter: Arc::clone(self),
+            route,
+            version,
+            sent: Sent::default(),
+            pause: None,
+        };
+        Some(stream::unfold(Some(page), |page| async {
+            let mut page = page?;
+            Some(match page.next().await {
+                Some(event) => (Ok(event), Some(page)),
+                None => (Ok(Event::default().event("signed-out").data("{}")), None),
+            })
+        }))
+    }
+
+    /// Runs work to its end, even if the browser leaves: it may have started watches that only it can stop.
+    pub async fn job<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = Result<T, Problem>> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let permit = Arc::clone(&self.jobs).acquire_owned().await;
+        let task = clock::spawn("dashboard job", async move {
+            let _permit = permit;
+            // A bug in a page must not end the hub.
+            AssertUnwindSafe(work).catch_unwind().await.ok()
+        });
+        task.await
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| Err(Problem::bug()))
+    }
+
+    async fn read(&self, route: &Route, reader: &mut Reader) -> Read {
+        reader.begin().await;
+        let draw = pages::read(route.clone(), reader, &self.filter).await;
+        let content = match &draw {
+            Ok(Draw::Shared(_)) => reader.version(),
+            Ok(Draw::Private(version, _)) => *version,
+            Err(problem) => hash(problem),
+        };
+        Read {
+            version: hash((route, content, reader.notices())),
+            draw,
+        }
+    }
+
+    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> Content {
+        let content = match read.draw {
+            Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
+            Ok(Draw::Private(_, draw)) => self.job(draw).await,
+            Err(problem) => Err(problem),
+        };
+        let content = content.unwrap_or_else(|problem| html::problem::page(route, &problem));
+        html::problem::with_notices(reader.notices(), content)
+    }
+
+    async fn shared(&self, version: u64, draw: Box<dyn FnOnce() -> Content + Send>) -> Content {
+        let drawing = {
+            let mut recent = self.recent.lock();
+            let known = recent.iter().find(|(known, _)| *known == version);
+            known
+                .map(|(_, drawing)| Arc::clone(drawing))
+                .unwrap_or_else(|| {
+                    let drawing = Drawing::default();
+                    recent.truncate(KEPT - 1);
+                    recent.push_front((version, Arc::clone(&drawing)));
+                    drawing
+                })
+        };
+        let drawn = drawing.get_or_init(|| async {
+            let _turn = self.drawing.acquire().await;
+            let drawn = clock::spawn_blocking("dashboard page", draw).await;
+            drawn.unwrap_or_else(|_| html::problem::alone(&Problem::bug()))
+        });
+        drawn.await.clone()
+    }
+}
+
+struct OpenPage {
+    painter: Arc<Painter>,
+    route: Route,
+    reader: Reader,
+    version: Option<u64>,
+    sent: Sent,
+    /// Before the next version; none before the first one.
+    pause: Option<Duration>,
+    _place: OwnedSemaphorePermit,
+}
+
+impl OpenPage {
+    /// Waits for the next change; none if the viewer must sign in again. The first event comes at once.
+    async fn next(&mut self) -> Option<Event> {
+        loop {
+            let is_first = self.pause.is_none();
+            if let Some(pause) = self.pause.replace(Duration::ZERO) {
+                clock::sleep(pause).await;
+                self.reader.changed().await;
+            }
+            let read = self.painter.read(&self.route, &mut self.reader).await;
+            if self.reader.is_signed_out() {
+                return None;
+            }
+            let version = read.version;
+            let mut message = json!({ "version": version.to_string() });
+            if self.version.replace(version) != Some(version) {
+                let began = clock::monotonic();
+                let content = self.painter.draw(&self.route, read, &self.reader).await;
+                // The more work pages are, the less often they are drawn.
+                self.pause = Some(
+                    clock::monotonic()
+                        .saturating_duration_since(began)
+                        .min(LONGEST_PAUSE),
+                );
+                if let Some(steps) = self.sent.update(&content.body.0) {
+                    (message["title"], message["steps"]) =
+                        (json!(content.full_title()), json!(steps));
+                }
+            }
+            if is_first || message.get("steps").is_some() {
+                return Some(Event::default().data(message.to_string()));
+            }
+        }
+    }
+}

@@ -1,0 +1,540 @@
+//! A placement, and its state on each cluster.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_aggregator::omitted_clusters;
+use windlass_aggregator::readiness::{self, Readiness};
+use windlass_api::binding::BindingState;
+use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::{PerClusterPlacementStatus as Entry, PlacementType};
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{Condition, ObjectKey, names};
+use windlass_status::conditions::{find, is_true};
+use windlass_status::defaults::rollout_type;
+use windlass_status::freshness::lag;
+use windlass_status::processing::reachable_since;
+use windlass_status::ready::is_failure;
+
+use super::{Badge, Tone};
+use crate::status::clock::{self, Clocks};
+use crate::status::placement::{cluster_summary_condition, entries, notes, of_placement};
+use crate::status::view::{self, ConditionView};
+
+/// The state of a placement on a cluster. Those that need attention come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum State {
+    Failed,
+    /// The cluster does not answer, so its last report may be outdated.
+    Unreachable,
+    /// The status omits the cluster, and its binding does not say either.
+    Unknown,
+    Updating,
+    /// The rollout has not reached it.
+    Waiting,
+    /// An older version is available there.
+    Behind,
+    Ready,
+}
+
+impl State {
+    pub const fn badge(self) -> Badge {
+        match self {
+            Self::Failed => Badge(Tone::Bad, "Failed"),
+            Self::Unreachable => Badge(Tone::Unknown, "Unreachable"),
+            Self::Unknown => Badge(Tone::Unknown, "Unknown"),
+            Self::Updating => Badge(Tone::Busy, "Updating"),
+            Self::Waiting => Badge(Tone::Waiting, "Waiting"),
+            Self::Behind => Badge(Tone::Waiting, "Behind"),
+            Self::Ready => Badge(Tone::Good, "Ready"),
+        }
+    }
+}
+
+/// What other objects say about a placement's clusters.
+#[derive(Default)]
+pub struct Surroundings {
+    /// Clusters that don't answer, with the reason.
+    unreachable: HashMap<String, String>,
+    clocks: Option<Clocks>,
+}
+
+impl Surroundings {
+    pub fn of_clusters(clusters: &[Arc<MemberCluster>]) -> Self {
+        let down = |cluster: &Arc<MemberCluster>| {
+            Some((cluster.name_any(), unhealthy(cluster)?.message.clone()))
+        };
+        Self {
+            unreachable: clusters.iter().filter_map(down).collect(),
+            clocks: None,
+        }
+    }
+
+    pub fn of(
+        placement: &Placement,
+        bindings: &[Arc<Binding>],
+        clusters: &[Arc<MemberCluster>],
+    ) -> Self {
+        // Without the clusters, each clock would seem to be paused.
+        let clocks = || {
+            clock::of(
+                placement,
+                bindings.iter().map(Arc::as_ref),
+                clusters.iter().map(Arc::as_ref),
+            )
+        };
+        Self {
+            clocks: (!clusters.is_empty()).then(clocks),
+            ..Self::of_clusters(clusters)
+        }
+    }
+}
+
+/// A cluster's condition Healthy, unless it is True.
+pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, "Healthy").filter(|_| reachable_since(cluster).is_none())
+}
+
+/// How many clusters the status omits to limit its size.
+pub fn omitted(placement: &Placement) -> usize {
+    placement.status.as_ref().map_or(0, omitted_clusters)
+}
+
+/// A placement, with entries for the clusters that its status omits.
+pub struct Placed {
+    placement: Arc<Placement>,
+    restored: Vec<Entry>,
+}
+
+/// The placement on one cluster.
+pub struct OnCluster<'a> {
+    pub name: &'a str,
+    pub state: State,
+    /// The version that the cluster was given; none if there is none, or the status does not say.
+    pub version: Option<u64>,
+    /// Why the cluster does not answer.
+    pub silence: Option<&'a str>,
+    pub view: view::Cluster<'a>,
+}
+
+pub struct Overview<'a> {
+    pub key: ObjectKey,
+    pub kind: &'static str,
+    pub state: Badge,
+    /// The condition that `windlass status` shows.
+    pub summary: Option<ConditionView<'a>>,
+    /// Why it is not ready.
+    pub waits_for: Option<String>,
+    pub notes: Vec<&'a str>,
+    pub policy: String,
+    pub strategy: String,
+    /// The newest version that the status mentions.
+    pub latest: Option<u64>,
+    /// By state, then by name.
+    pub clusters: Vec<OnCluster<'a>>,
+    /// How many clusters are in each state, including those without an entry.
+    pub states: BTreeMap<State, usize>,
+    /// How many clusters have each version.
+    pub versions: BTreeMap<Option<u64>, usize>,
+}
+
+impl Overview<'_> {
+    /// The cluster that most needs attention, of those that the rollout waits for.
+    pub fn blocker(&self) -> Option<&OnCluster<'_>> {
+        let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
+        matches!(
+            first.state,
+            State::Failed | State::Unreachable | State::Updating
+        )
+        .then_some(first)
+    }
+
+    pub fn total(&self) -> usize {
+        self.states.values().sum()
+    }
+
+    /// The conditions that its clusters go through.
+    pub fn stages(&self) -> Vec<Stage> {
+        let has = |on: &OnCluster<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
+        match self.clusters.iter().any(has) {
+            true => Stage::REPORT_DIFF.to_vec(),
+            false => Stage::APPLY.to_vec(),
+        }
+    }
+}
+
+/// A condition of a cluster.
+pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
+    find(entry.conditions.as_deref()?, stage.as_str())
+}
+
+/// The mark of a condition. False often only means "not yet".
+pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
+    let found = condition(entry, stage)?;
+    Some(match found.status.as_str() {
+        "True" => Badge(Tone::Good, "True"),
+        "False" if has_failed(entry, stage, found) => Badge(Tone::Bad, "False"),
+        "False" => Badge(Tone::Busy, "False"),
+        _ => Badge(Tone::Unknown, "Unknown"),
+    })
+}
+
+fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
+    let mut objects = entry.failed_placements.iter().flatten();
+    is_failure(stage, condition)
+        || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
+}
+
+fn number(index: Option<&str>) -> Option<u64> {
+    index?.parse().ok()
+}
+
+impl Placed {
+    /// Without bindings, omitted clusters are only counted.
+    pub fn new(placement: Arc<Placement>, bindings: &[Arc<Binding>]) -> Self {
+        let mut restored = Vec::new();
+        if omitted(&placement) > 0 {
+            let named = entries(&placement)
+                .iter()
+                .filter_map(|entry| entry.cluster_name.as_deref());
+            let mut known: HashSet<&str> = named.collect();
+            let is_complete = view::is_complete(&placement);
+            let live = bindings.iter().filter(|binding| {
+                binding.metadata.deletion_timestamp.is_none()
+                    && binding.spec.state != BindingState::Unscheduled
+            });
+            let missing = live.filter(|binding| known.insert(&binding.spec.target_cluster));
+            restored.extend(
+                missing.map(|binding| entry_of(&placement.name_any(), binding, is_complete)),
+            );
+        }
+        Self {
+            placement,
+            restored,
+        }
+    }
+
+    pub fn overview<'a>(&'a self, surroundings: &'a Surroundings) -> Overview<'a> {
+        let placement = &*self.placement;
+        // During a deletion, the entries are from before it.
+        let is_deleting = placement.metadata.deletion_timestamp.is_some();
+        let all = entries(placement)
+            .iter()
+            .chain(&self.restored)
+            .filter(|_| !is_deleting);
+        let own = placement
+            .status
+            .as_ref()
+            .and_then(|status| number(status.observed_resource_index.as_deref()));
+        let latest = own.or_else(|| {
+            all.clone()
+                .filter_map(|entry| number(entry.observed_resource_index.as_deref()))
+                .max()
+        });
+        let mut clusters: Vec<_> = all
+            .filter_map(|entry| on_cluster(entry, latest, surroundings))
+            .collect();
+        clusters.sort_by_key(|on| (on.state, on.name));
+        let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        let unlisted = omitted(placement).saturating_sub(self.restored.len());
+        let rest = match view::is_complete(placement) {
+            true => (State::Ready, latest),
+            false => (State::Unknown, None),
+        };
+        let rest = std::iter::repeat_n(rest, if is_deleting { 0 } else { unlisted });
+        for (state, version) in clusters.iter().map(|on| (on.state, on.version)).chain(rest) {
+            *states.entry(state).or_default() += 1;
+            *versions.entry(version).or_default() += 1;
+        }
+        let summary = of_placement(placement);
+        let (state, waits_for) = verdict(placement);
+        let policy = placement
+            .spec
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.placement_type);
+        Overview {
+            key: ObjectKey::of(placement),
+            kind: placement.kind_text(),
+            state,
+            summary: summary.map(ConditionView::of),
+            waits_for,
+            notes: notes(placement, summary),
+            policy: format!("{:?}", policy.unwrap_or(PlacementType::PickAll)),
+            strategy: format!("{:?}", rollout_type(placement.spec.strategy.as_ref())),
+            latest,
+            clusters,
+            states,
+            versions,
+        }
+    }
+}
+
+/// The state of the whole placement, and why it is not ready.
+fn verdict(placement: &Placement) -> (Badge, Option<String>) {
+    if placement.metadata.deletion_timestamp.is_some() {
+        let message = of_placement(placement).map(|condition| condition.message.clone());
+        return (Badge(Tone::Busy, "Deleting"), message);
+    }
+    let none = Default::default();
+    let status = placement.status.as_ref().unwrap_or(&none);
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    let ready = find(conditions, readiness::State::Ready.as_str());
+    // The hub also knows versions that no cluster has yet. With --status-form=kubefleet, it writes no verdict.
+    let (state, message) =
+        match ready.filter(|ready| ready.observed_generation >= placement.metadata.generation) {
+            Some(ready) => {
+                let state = readiness::State::ALL
+                    .into_iter()
+                    .find(|state| is_true(conditions, state.as_str()));
+                (
+                    state.unwrap_or(readiness::State::Reconciling),
+                    ready.message.clone(),
+                )
+            }
+            None => {
+                let readiness = Readiness::of(placement, status);
+                (readiness.state, readiness.message)
+            }
+        };
+    match state {
+        readiness::State::Ready => (Badge(Tone::Good, "Ready"), None),
+        readiness::State::Reconciling => (Badge(Tone::Busy, "Reconciling"), Some(message)),
+        readiness::State::Stalled => (Badge(Tone::Bad, "Stalled"), Some(message)),
+    }
+}
+
+/// An entry from a binding. A status about an earlier spec does not count, unless the hub says that all is done.
+fn entry_of(placement: &str, binding: &Binding, is_complete: bool) -> Entry {
+    let index = names::master_snapshot_index(placement, &binding.spec.resource_snapshot_name);
+    let status = binding
+        .status
+        .clone()
+        .filter(|_| is_complete || lag(binding) == 0)
+        .unwrap_or_default();
+    Entry {
+        cluster_name: Some(binding.spec.target_cluster.clone()),
+        observed_resource_index: index.map(|index| index.to_string()),
+        conditions: status.conditions,
+        failed_placements: status.failed_placements,
+        drifted_placements: status.drifted_placements,
+        diffed_placements: status.diffed_placements,
+        leftover_placements: status.leftover_placements,
+        ..Entry::default()
+    }
+}
+
+fn on_cluster<'a>(
+    entry: &'a Entry,
+    latest: Option<u64>,
+    surroundings: &'a Surroundings,
+) -> Option<OnCluster<'a>> {
+    let name = entry.cluster_name.as_deref()?;
+    let silence = surroundings.unreachable.get(name).map(String::as_str);
+    let mut version = number(entry.observed_resource_index.as_deref());
+    let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
+    let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));
+    if summary.is_some_and(|(stage, c)| stage == Stage::RolloutStarted && c.status == "False")
+        && version == latest
+    {
+        // In KubeFleet's form, a cluster that waits has the index that it waits for.
+        version = None;
+    }
+    let state = match summary {
+        _ if silence.is_some() => State::Unreachable,
+        _ if version.is_none() => State::Waiting,
+        None => State::Unknown,
+        Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
+            if version < latest {
+                State::Behind
+            } else {
+                State::Ready
+            }
+        }
+        Some((stage, condition)) if has_failed(entry, stage, condition) => State::Failed,
+        Some((Stage::RolloutStarted, condition)) if condition.status == "False" => State::Waiting,
+        Some(_) => State::Updating,
+    };
+    Some(OnCluster {
+        name,
+        state,
+        version,
+        silence,
+        view: view::Cluster::of(entry, surroundings.clocks.as_ref()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::testing::{cluster, conditions, entry, object, placement};
+    use super::State::*;
+    use super::*;
+
+    const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
+
+    #[test]
+    fn the_state_and_version_of_a_cluster() {
+        for (index, words, health, expected) in [
+            (
+                "3",
+                "Scheduled Applied Available",
+                "Healthy",
+                (Ready, Some(3)),
+            ),
+            ("3", "Scheduled DiffReported", "Healthy", (Ready, Some(3))),
+            (
+                "2",
+                "Scheduled Applied Available",
+                "Healthy",
+                (Behind, Some(2)),
+            ),
+            (
+                "3",
+                "Scheduled Applied Available",
+                "Healthy=False",
+                (Unreachable, Some(3)),
+            ),
+            ("3", "Scheduled Applied", "Healthy", (Updating, Some(3))),
+            (
+                "3",
+                "Scheduled Applied=Unknown",
+                "Healthy",
+                (Updating, Some(3)),
+            ),
+            (
+                "3",
+                "Applied=False/ApplyInProgress",
+                "Healthy",
+                (Updating, Some(3)),
+            ),
+            (
+                "3",
+                "Applied Available=False/NotAllWorkAreAvailable",
+                "Healthy",
+                (Updating, Some(3)),
+            ),
+            (
+                "3",
+                "Applied Available=False/Timeout",
+                "Healthy",
+                (Failed, Some(3)),
+            ),
+            (
+                "2",
+                "Applied=False/NotAllWorkHaveBeenApplied",
+                "Healthy",
+                (Failed, Some(2)),
+            ),
+            ("3", "Overridden=False", "Healthy", (Failed, Some(3))),
+            (
+                "",
+                "Scheduled RolloutStarted=Unknown",
+                "Healthy",
+                (Waiting, None),
+            ),
+            (
+                "3",
+                "Scheduled RolloutStarted=False",
+                "Healthy",
+                (Waiting, None),
+            ),
+            (
+                "2",
+                "Scheduled RolloutStarted=False",
+                "Healthy",
+                (Waiting, Some(2)),
+            ),
+        ] {
+            let placed = Placed::new(
+                placement("web", "3", "", &[entry("east", index, words)]),
+                &[],
+            );
+            let surroundings = Surroundings::of_clusters(&[cluster("east", &json!({}), health)]);
+            let on = &placed.overview(&surroundings).clusters[0];
+            assert_eq!((on.state, on.version), expected, "{index} {words} {health}");
+        }
+    }
+
+    #[test]
+    fn the_state_of_a_placement() {
+        let done = format!("{SCHEDULED} ClusterResourcePlacementAvailable");
+        for (words, generation, is_deleted, expected) in [
+            (format!("{done} Ready"), 1, false, "Ready"),
+            (done.clone(), 1, false, "Ready"),
+            (format!("{done} Ready"), 2, false, "Reconciling"),
+            (
+                format!("{done} Ready=False Reconciling"),
+                1,
+                false,
+                "Reconciling",
+            ),
+            (
+                format!("{SCHEDULED} Ready=False Stalled"),
+                1,
+                false,
+                "Stalled",
+            ),
+            (String::new(), 1, false, "Reconciling"),
+            (format!("{done} Ready"), 1, true, "Deleting"),
+        ] {
+            let mut changed = Arc::unwrap_or_clone(placement(
+                "web",
+                "1",
+                &words,
+                &[entry("east", "1", "Available")],
+            ));
+            changed.metadata.generation = Some(generation);
+            changed.metadata.deletion_timestamp =
+                is_deleted.then(|| windlass_api::Time(jiff::Timestamp::UNIX_EPOCH));
+            let (placed, surroundings) =
+                (Placed::new(Arc::new(changed), &[]), Surroundings::default());
+            let overview = placed.overview(&surroundings);
+            assert_eq!(overview.state.1, expected, "{words} {generation}");
+            assert_eq!(overview.total(), usize::from(!is_deleted));
+        }
+    }
+
+    #[test]
+    fn clusters_that_the_status_omits_are_counted_too() {
+        let binding = |cluster: &str, generation: i64| {
+            object(json!({
+                "metadata": { "generation": generation }, "status": { "conditions": conditions("Applied Available") },
+                "spec": { "state": "Bound", "resourceSnapshotName": "web-2-snapshot", "targetCluster": cluster,
+                    "schedulingPolicySnapshotName": "", "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "" } },
+            }))
+        };
+        let bindings = [binding("a", 1), binding("b", 1), binding("c", 2)];
+        for (available, bindings, expected) in [
+            (
+                "False",
+                &bindings[..],
+                vec![(Unknown, 1), (Behind, 1), (Ready, 1)],
+            ),
+            ("False", &[], vec![(Unknown, 2), (Ready, 1)]),
+            ("True", &[], vec![(Ready, 3)]),
+        ] {
+            let words = format!("{SCHEDULED} ClusterResourcePlacementAvailable={available}");
+            let mut large = Arc::unwrap_or_clone(placement(
+                "web",
+                "3",
+                &words,
+                &[entry("a", "3", "Available")],
+            ));
+            let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
+            scheduled.message += "; 2 cluster(s) omitted to limit the size of the status";
+            let (placed, surroundings) = (
+                Placed::new(Arc::new(large), bindings),
+                Surroundings::default(),
+            );
+            assert_eq!(
+                Vec::from_iter(placed.overview(&surroundings).states),
+                expected
+            );
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Reads label selectors in the form of `kubectl get -l`.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+
+pub fn parse(text: &str) -> Result<LabelSelector, String> {
+    let mut is_in_list = false;
+    let is_separator = |c: char| {
+        is_in_list = c == '(' || (is_in_list && c != ')');
+        c == ',' && !is_in_list
+    };
+    let terms = text
+        .split(is_separator)
+        .map(str::trim)
+        .filter(|term| !term.is_empty());
+    let read = |term: &str| {
+        requirement(term).ok_or_else(|| {
+            format!("{term:?} is not a label selector. Use env=prod, env!=dev, env in (a,b), env or !env.")
+        })
+    };
+    Ok(LabelSelector {
+        match_expressions: Some(terms.map(read).collect::<Result<_, _>>()?),
+        match_labels: None,
+    })
+}
+
+fn requirement(term: &str) -> Option<LabelSelectorRequirement> {
+    let (key, operator, values) = if let Some((head, list)) = term.split_once('(') {
+        let (key, operator) = match head.split_whitespace().collect::<Vec<_>>()[..] {
+            [key, "in"] => (key, "In"),
+            [key, "notin"] => (key, "NotIn"),
+            _ => return None,
+        };
+        (key, operator, Some(list.strip_suffix(')')?))
+    } else if let Some((key, value)) = term.split_once("!=") {
+        (key, "NotIn", Some(value))
+    } else if let Some((key, value)) = term.split_once("==").or_else(|| term.split_once('=')) {
+        (key, "In", Some(value))
+    } else {
+        term.strip_prefix('!')
+            .map_or((term, "Exists", None), |key| (key, "DoesNotExist", None))
+    };
+    let word = |text: &str| {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);
+        text.trim()
+            .chars()
+            .all(is_allowed)
+            .then(|| text.trim().to_owned())
+    };
+    Some(LabelSelectorRequirement {
+        key: word(key).filter(|key| !key.is_empty())?,
+        operator: operator.to_owned(),
+        values: match values {
+            Some(list) => Some(list.split(',').map(word).collect::<Option<_>>()?),
+            None => None,
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use windlass_scheduler::selector::matches;
+
+    #[test]
+    fn selectors_mean_what_they_mean_to_kubectl() {
+        let labels = BTreeMap::from(
+            [("env", "prod"), ("example.com/zone", "a")].map(|(k, v)| (k.into(), v.into())),
+        );
+        for (text, expected) in [
+            ("", Some(true)),
+            ("env=prod", Some(true)),
+            ("env == prod, example.com/zone=b", Some(false)),
+            ("env!=prod", Some(false)),
+            ("tier!=web", Some(true)),
+            ("env in (dev, prod),example.com/zone", Some(true)),
+            ("env notin (dev,prod)", Some(false)),
+            ("!env", Some(false)),
+            ("env prod", None),
+            ("=prod", None),
+            ("env in (prod", None),
+            ("env=<b>", None),
+        ] {
+            let matched = super::parse(text)
+                .ok()
+                .map(|selector| matches(&selector, &labels).unwrap());
+            assert_eq!(matched, expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+# Bind these roles with a ClusterRoleBinding, or with a RoleBinding for the placements of one namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: windlass-dashboard-view
+rules:
+  - apiGroups: [cluster.kubernetes-fleet.io]
+    resources: [memberclusters]
+    verbs: [get, list, watch]
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources:
+      - clusterresourceplacements
+      - resourceplacements
+      - clusterresourcebindings
+      - resourcebindings
+      - clusterschedulingpolicysnapshots
+      - schedulingpolicysnapshots
+      - clusterstagedupdateruns
+      - stagedupdateruns
+    verbs: [get, list, watch]
+  - apiGroups: [addons.windlass.dev]
+    resources: [addons, addonrepositories, addoncharts]
+    verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list, watch]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [windlass-hub]
+    verbs: [list, watch]
+---
+# Versions, their diffs, and desired objects. This role can read the values of placed Secrets.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: windlass-dashboard-inspect
+rules:
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources:
+      - clusterresourcesnapshots
+      - resourcesnapshots
+      - clusterresourceoverridesnapshots
+      - resourceoverridesnapshots
+    verbs: [get, list, watch]
+---
+# Approve, stop, resume and roll back. A rollback also needs windlass-dashboard-inspect.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: windlass-dashboard-operate
+rules:
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources: [clusterstagedupdateruns, stagedupdateruns]
+    verbs: [create, patch]
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources: [clusterapprovalrequests, approvalrequests]
+    verbs: [get]
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources: [clusterapprovalrequests/status, approvalrequests/status]
+    verbs: [patch]

@@ -1,0 +1,139 @@
+//! What the dashboard costs, measured in headless Chromium with a real API server and the release binary:
+//!
+//! ```text
+//! cargo build --release
+//! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example dashboard_figures
+//! ```
+//!
+//! No hub runs; this program writes the statuses. Request counts are the API server's own.
+#![allow(
+    clippy::unwrap_used,
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    reason = "a program for people who measure"
+)]
+
+use std::path::Path;
+use std::time::Duration;
+
+use windlass_api::placement::ClusterResourcePlacement;
+use windlass_tests::browser::Browser;
+use windlass_tests::dashboard::{Dashboard, placement, seed, served, store};
+use windlass_tests::{Fleet, eventually};
+
+const ROUNDS: usize = 21;
+
+fn main() {
+    let fleet = Fleet::real("dashboard-figures", 0);
+    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    fleet.kubectl("hub", "wait --for=condition=Established crd --all");
+    let browser = Browser::start();
+    for (clusters, placements) in [(10, 5), (1000, 500)] {
+        seed(&fleet, clusters, placements);
+        println!("{clusters} clusters, {placements} placements");
+        for path in ["/", "/placements", "/placements/app-000"] {
+            first_view(&fleet, &browser, path);
+        }
+        latency(&fleet, &browser);
+    }
+    browser.open("about:blank");
+    for viewers in [1, 100] {
+        cost(&fleet, viewers);
+    }
+}
+
+fn start(fleet: &Fleet) -> Dashboard {
+    Dashboard::start(
+        &fleet.kubeconfig("hub"),
+        &["--port=0", "--no-browser"],
+        Path::new(""),
+    )
+}
+
+fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
+    let mut all: Vec<f64> = values.collect();
+    all.sort_by(f64::total_cmp);
+    all
+}
+
+/// Uncompressed bytes of the page and its files, and the time until it has loaded.
+fn first_view(fleet: &Fleet, browser: &Browser, path: &str) {
+    let dashboard = start(fleet);
+    let load = || {
+        browser.open(&dashboard.http.url(path));
+        browser.shows("#connection", "Live");
+        assert!(!browser.text("tbody").is_empty());
+        browser
+            .eval("performance.getEntriesByType('navigation')[0].duration")
+            .as_f64()
+            .unwrap()
+    };
+    let cold = load();
+    let bytes = browser.eval(
+        "performance.getEntries().reduce((sum, entry) => sum + (entry.decodedBodySize ?? 0), 0)",
+    );
+    let warm = sorted((0..ROUNDS).map(|_| load()))[ROUNDS / 2];
+    println!(
+        "  first view of {path}: {bytes} bytes; {cold:.0} ms after the start, then {warm:.0} ms (median)"
+    );
+}
+
+/// From the API server's answer to a status write until the frame that shows it.
+fn latency(fleet: &Fleet, browser: &Browser) {
+    let dashboard = start(fleet);
+    browser.open(&dashboard.http.url("/placements"));
+    browser.shows("#connection", "Live");
+    let times = sorted((100..100 + ROUNDS).map(|index| {
+        browser.eval(&format!(
+            "void (window.seen = new Promise(done => new MutationObserver(() => \
+             document.getElementById('p-app-001').textContent.includes('v{index}') && requestAnimationFrame(() => done(Date.now()))) \
+             .observe(document.body, {{ subtree: true, childList: true, characterData: true }})))"
+        ));
+        store::<ClusterResourcePlacement>(fleet, [placement(1, 0..10, index)]);
+        let written = jiff::Timestamp::now().as_millisecond() as f64;
+        browser.eval("window.seen").as_f64().unwrap() - written
+    }));
+    println!(
+        "  from a status to the screen: {:.0} ms (median), {:.0} ms (worst of {ROUNDS})",
+        times[ROUNDS / 2],
+        times[ROUNDS - 1]
+    );
+}
+
+/// Each viewer loads the list of placements, keeps it open, and sees the same changes.
+fn cost(fleet: &Fleet, viewers: usize) {
+    let count = |name, verb| served(fleet, name, &[verb, "kubernetes-fleet.io"]);
+    let (lists, watches) = (
+        || count("apiserver_request_total", "\"LIST\""),
+        || count("apiserver_longrunning_requests", "WATCH"),
+    );
+    let idle = windlass_tests::unchanged_for(Duration::from_secs(3), watches);
+    let dashboard = start(fleet);
+    let before = lists();
+    let open = |_| {
+        assert_eq!(dashboard.http.get("/placements", &[]).0, 200);
+        dashboard.http.follow("/placements", &[])
+    };
+    let mut pages: Vec<_> = (0..viewers).map(open).collect();
+    for index in 1000 * viewers..1000 * viewers + ROUNDS {
+        store::<ClusterResourcePlacement>(fleet, [placement(1, 0..10, index)]);
+        pages
+            .iter_mut()
+            .for_each(|page| drop(page.until(&format!("v{index}"))));
+    }
+    eventually("the watches are open", || watches() > idle);
+    let (opened, open_watches) = (lists(), watches() - idle);
+    std::thread::park_timeout(Duration::from_secs(30));
+    let status =
+        std::fs::read_to_string(format!("/proc/{}/status", dashboard.process.0.id())).unwrap();
+    let memory = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .unwrap()
+        .trim();
+    println!(
+        "{viewers} viewer(s): {memory}; of the fleet's kinds, {} lists, {open_watches} watches, and {} lists in 30 s at rest",
+        opened - before,
+        lists() - opened
+    );
+}

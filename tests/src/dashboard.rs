@@ -1,0 +1,268 @@
+//! The dashboard without a browser, and a large fleet to show in it.
+
+use std::io::{BufRead, BufReader};
+use std::ops::Range;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
+use kube::config::{KubeConfigOptions, Kubeconfig};
+use reqwest::blocking::{Client, RequestBuilder, Response};
+use serde_json::{Value, json};
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::ClusterResourcePlacement;
+
+use crate::programs::Background;
+use crate::{Fleet, binary, eventually};
+
+pub(crate) fn client() -> Client {
+    windlass_cluster::clock::install_crypto();
+    let builder = Client::builder()
+        .no_proxy()
+        .redirect(reqwest::redirect::Policy::none());
+    builder
+        .tls_certs_only([])
+        .timeout(Duration::from_secs(150))
+        .build()
+        .expect("a client can be built")
+}
+
+/// A client of a dashboard on 127.0.0.1.
+pub struct Http {
+    client: Client,
+    /// The dashboard's port.
+    pub port: u16,
+}
+
+/// Names and values of headers.
+pub type Headers<'a> = &'a [(&'a str, &'a str)];
+
+impl Http {
+    /// Waits until the dashboard listens.
+    #[must_use]
+    pub fn at(port: u16) -> Self {
+        eventually("the dashboard listens", || {
+            std::net::TcpStream::connect(("127.0.0.1", port)).is_ok()
+        });
+        Self {
+            client: client(),
+            port,
+        }
+    }
+
+    /// The URL of a path.
+    #[must_use]
+    pub fn url(&self, path: &str) -> String {
+        format!("http://127.0.0.1:{}{path}", self.port)
+    }
+
+    fn send(request: RequestBuilder, headers: Headers<'_>) -> Response {
+        let request = headers.iter().fold(request, |request, (name, value)| {
+            request.header(*name, *value)
+        });
+        request.send().expect("the dashboard answers")
+    }
+
+    /// The whole response.
+    #[must_use]
+    pub fn response(&self, path: &str, headers: Headers<'_>) -> Response {
+        Self::send(self.client.get(self.url(path)), headers)
+    }
+
+    /// The status code and the body.
+    #[must_use]
+    pub fn get(&self, path: &str, headers: Headers<'_>) -> (u16, String) {
+        let response = self.response(path, headers);
+        (
+            response.status().as_u16(),
+            response.text().unwrap_or_default(),
+        )
+    }
+
+    /// Sends an encoded form.
+    #[must_use]
+    pub fn post(&self, path: &str, headers: Headers<'_>, form: &str) -> (u16, String) {
+        let response = Self::send(
+            self.client.post(self.url(path)).body(form.to_owned()),
+            headers,
+        );
+        (
+            response.status().as_u16(),
+            response.text().unwrap_or_default(),
+        )
+    }
+
+    /// Follows a page whose path has no query.
+    #[must_use]
+    pub fn follow(&self, page: &str, headers: Headers<'_>) -> Updates {
+        Updates(BufReader::new(
+            self.response(&format!("/stream?page={page}"), headers),
+        ))
+    }
+}
+
+/// The stream of an open page.
+pub struct Updates(BufReader<Response>);
+
+impl Updates {
+    /// Reads until a line contains this text, and returns that line.
+    ///
+    /// # Panics
+    /// If that takes more than a minute, or the stream ends.
+    pub fn until(&mut self, text: &str) -> String {
+        let mut heartbeats = 0;
+        for line in (&mut self.0).lines().map_while(Result::ok) {
+            if line.contains(text) {
+                return line;
+            }
+            heartbeats += usize::from(line.contains("heartbeat"));
+            assert!(heartbeats < 6, "the page does not show {text}");
+        }
+        panic!("the stream has ended before {text}")
+    }
+}
+
+/// A process of `windlass dashboard`.
+pub struct Dashboard {
+    /// A client for it.
+    pub http: Http,
+    /// It is killed when this is dropped.
+    pub process: Background,
+}
+
+impl Dashboard {
+    /// Starts one, and reads its port from the address that it prints. `browser` is the program that it opens.
+    ///
+    /// # Panics
+    /// If it does not start.
+    #[must_use]
+    pub fn start(kubeconfig: &Path, flags: &[&str], browser: &Path) -> Self {
+        let mut command = Command::new(binary());
+        command
+            .arg("dashboard")
+            .arg("--kubeconfig")
+            .arg(kubeconfig)
+            .args(flags)
+            .env("BROWSER", browser);
+        let mut process = Background(
+            command
+                .stdout(Stdio::piped())
+                .spawn()
+                .expect("the binary exists"),
+        );
+        let mut line = String::new();
+        drop(BufReader::new(process.0.stdout.as_mut().expect("it is piped")).read_line(&mut line));
+        let port = line
+            .split_once("http://127.0.0.1:")
+            .and_then(|(_, rest)| rest.split('/').next()?.parse().ok());
+        Self {
+            http: Http::at(port.unwrap_or_else(|| panic!("no address in {line:?}"))),
+            process,
+        }
+    }
+}
+
+/// The sum of the hub API server's metrics with this name, whose labels contain all these texts.
+#[must_use]
+pub fn served(fleet: &Fleet, name: &str, labels: &[&str]) -> u64 {
+    let metrics = fleet.kubectl("hub", "get --raw /metrics");
+    let lines = metrics.lines().filter(|line| {
+        line.strip_prefix(name)
+            .is_some_and(|rest| rest.starts_with('{'))
+            && labels.iter().all(|label| line.contains(label))
+    });
+    lines
+        .filter_map(|line| line.rsplit_once(' ')?.1.parse::<u64>().ok())
+        .sum()
+}
+
+fn condition(type_: &str) -> Value {
+    json!({ "type": type_, "status": "True", "reason": type_, "message": format!("The condition {type_} holds"),
+        "observedGeneration": 1, "lastTransitionTime": "2026-01-01T00:00:00Z" })
+}
+
+fn cluster(number: usize) -> Value {
+    let property =
+        |value: &str| json!({ "value": value, "observationTime": "2026-01-01T00:00:00Z" });
+    let labels = json!({ "env": (["dev", "prod"][number % 2]), "region": format!("region-{}", number % 20) });
+    json!({
+        "metadata": { "name": format!("store-{number:04}"), "labels": labels },
+        "spec": { "identity": { "kind": "User", "name": "agent" } },
+        "status": {
+            "conditions": [condition("Joined"), condition("Healthy")],
+            "properties": { "k8s.io/k8s-version": property("v1.34.1"), "kubernetes-fleet.io/node-count": property("3") },
+            "resourceUsage": { "allocatable": { "cpu": "24", "memory": "96Gi" }, "available": { "cpu": "7500m", "memory": "40Gi" } },
+        },
+    })
+}
+
+/// The placement `app-NUMBER`, which is ready on these clusters.
+#[must_use]
+pub fn placement(number: usize, clusters: Range<usize>, index: usize) -> Value {
+    let stages = [
+        "Scheduled",
+        "RolloutStarted",
+        "Overridden",
+        "WorkSynchronized",
+        "Applied",
+        "Available",
+    ];
+    let entry = |cluster: usize| {
+        json!({ "clusterName": format!("store-{cluster:04}"), "observedResourceIndex": index.to_string(),
+            "conditions": stages.map(condition) })
+    };
+    json!({
+        "metadata": { "name": format!("app-{number:03}") },
+        "spec": { "resourceSelectors": [{ "group": "", "version": "v1", "kind": "Namespace", "name": "app" }] },
+        "status": {
+            "observedResourceIndex": index.to_string(),
+            "conditions": stages.map(|stage| condition(&format!("ClusterResourcePlacement{stage}"))),
+            "placementStatuses": clusters.map(entry).collect::<Vec<_>>(),
+        },
+    })
+}
+
+/// Stores clusters and placements with their statuses, for a hub API server on which no hub runs. The first placement
+/// is on all clusters, and each other one on ten.
+pub fn seed(fleet: &Fleet, clusters: usize, placements: usize) {
+    store::<MemberCluster>(fleet, (0..clusters).map(cluster));
+    let on = |number: usize| match number {
+        0 => 0..clusters,
+        _ => number * 10 % clusters..number * 10 % clusters + 10,
+    };
+    store::<ClusterResourcePlacement>(
+        fleet,
+        (0..placements).map(|number| placement(number, on(number), 0)),
+    );
+}
+
+/// Applies objects and their statuses.
+///
+/// # Panics
+/// If the API server rejects one.
+pub fn store<K: kube::Resource<DynamicType = ()>>(
+    fleet: &Fleet,
+    objects: impl IntoIterator<Item = Value>,
+) {
+    let kind = ApiResource::erase::<K>(&());
+    let kubeconfig = Kubeconfig::read_from(fleet.kubeconfig("hub")).expect("it was written");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime can be made");
+    runtime.block_on(async {
+        let config = kube::Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
+        let client = kube::Client::try_from(config.expect("it is valid")).expect("it is valid");
+        let api: Api<DynamicObject> = Api::all_with(client, &kind);
+        let write = async |mut object: Value| {
+            let name = object["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+            let status = json!({ "status": object.as_object_mut().and_then(|object| object.remove("status")) });
+            (object["apiVersion"], object["kind"]) = (json!(kind.api_version), json!(kind.kind));
+            api.patch(&name, &PatchParams::apply("suite"), &Patch::Apply(&object)).await.expect("it is valid");
+            api.patch_status(&name, &PatchParams::default(), &Patch::Merge(&status)).await.expect("it is valid");
+        };
+        stream::iter(objects).for_each_concurrent(8, write).await;
+    });
+}

@@ -1,0 +1,56 @@
+//! Parts of the system that stop, and start again.
+
+use std::path::Path;
+
+use windlass_tests::dashboard::Dashboard;
+use windlass_tests::eventually;
+
+use crate::{Bed, pages};
+
+pub fn a_member_goes_down(bed: &mut Bed) {
+    let browser = bed.open("/");
+    browser.shows("main", "3 healthy");
+    bed.fleet.control("stop", "member-3");
+    browser.shows("main", "2 healthy 1 unhealthy");
+    browser.shows("tbody tr:first-child", "member-3 Unhealthy");
+    bed.inspect("unhealthy");
+    bed.open("/placements/shop")
+        .shows("#c-member-3", "Unreachable");
+    bed.fleet.control("start", "member-3");
+    browser.shows("#c-member-3", "Ready");
+}
+
+pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
+    bed.open("/placements").eval("window.isSamePage = true");
+    bed.local.process.0.kill().unwrap();
+    bed.local.process.0.wait().unwrap();
+    bed.browser.shows("#connection", "Connection lost");
+    bed.inspect("lost");
+    pages::greet(bed, "again");
+    let port = format!("--port={}", bed.local.http.port);
+    bed.local = Dashboard::start(
+        &bed.fleet.kubeconfig("hub"),
+        &[&port, "--no-browser"],
+        Path::new(""),
+    );
+    let browser = &bed.browser;
+    browser.shows("#connection", "Live");
+    browser.shows("#p-shop", "v5 on 3");
+
+    bed.fleet.control("stop", "hub");
+    browser.shows("#warnings", "not up to date");
+    browser.shows("#p-shop", "v5 on 3");
+    bed.inspect("stale");
+    bed.fleet.control("start", "hub");
+    eventually("the warning disappears", || {
+        browser.text("#warnings").is_empty()
+    });
+    bed.fleet.apply("hub", &pages::placement("after", ""));
+    browser.shows("#p-after", "after");
+    assert_eq!(browser.eval("window.isSamePage"), true);
+}
+
+pub fn a_stopped_hub_is_shown(bed: &mut Bed) {
+    bed.hub = None;
+    bed.browser.shows("#warnings", "No hub is running");
+}

@@ -1,0 +1,304 @@
+//! What the pages show.
+
+use serde_json::json;
+use windlass_tests::browser::{ENTER, TAB};
+use windlass_tests::charts::{Chart, Helm, Web};
+use windlass_tests::eventually;
+
+use crate::{Bed, MARKUP};
+
+/// Part of every value of the placed Secret, in plain text and in base64.
+const SECRET: [&str; 2] = ["hunter", "aHVudGVy"];
+
+/// The app `shop`. Its Role has markup in its name.
+pub fn shop(bed: &Bed, greeting: &str) {
+    let objects = [
+        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": "shop" } }),
+        json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
+            "metadata": { "name": "settings", "namespace": "shop", "annotations": { "note": MARKUP } } }),
+        json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
+            "stringData": { "password": format!("{}-{greeting}", SECRET[0]) } }),
+        json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
+            "metadata": { "name": "<img id=injected src=x>&\"", "namespace": "shop" } }),
+    ];
+    let manifests = objects.map(|object| format!("---\n{object}\n")).concat();
+    bed.fleet
+        .try_kubectl("hub", "apply --server-side -f -", Some(&manifests))
+        .unwrap();
+}
+
+/// A placement of the namespace with its name.
+pub fn placement(name: &str, rest: &str) -> String {
+    format!(
+        "apiVersion: placement.kubernetes-fleet.io/v1\nkind: ClusterResourcePlacement\nmetadata: {{name: {name}}}\n\
+         spec:\n  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]\n  {rest}\n"
+    )
+}
+
+/// Changes one object, so that there is exactly one new version.
+pub fn greet(bed: &Bed, greeting: &str) {
+    bed.kubectl(&format!(
+        r#"patch cm settings -n shop -p {{"data":{{"greeting":"{greeting}"}}}}"#
+    ));
+}
+
+fn has_no_secret(bed: &Bed) {
+    let source = bed.source();
+    assert!(
+        !SECRET.iter().any(|value| source.contains(value)),
+        "{source}"
+    );
+}
+
+pub fn the_fleet_is_filtered_and_sorted(bed: &mut Bed) {
+    let browser = bed.open("/");
+    browser.shows("main", "3 healthy");
+    browser.shows("#c-member-1", "2 16 of 16 64 of 64 GiB");
+    browser.fill("[name=selector]", &format!("stage in (prod){ENTER}"));
+    browser.shows("main", "member-2");
+    browser.click("Cluster");
+    browser.shows("[aria-sort]", "Cluster");
+    assert_eq!(browser.text("tbody th"), "member-2 member-3");
+    assert_eq!(
+        browser.eval("location.search"),
+        "?selector=stage+in+%28prod%29&sort=name"
+    );
+    browser.fill("[name=selector]", &format!("{MARKUP}{ENTER}"));
+    browser.shows("main", "is not a label selector");
+    bed.inspect("selector");
+}
+
+pub fn a_rollout_moves(bed: &mut Bed) {
+    let browser = bed.open("/placements");
+    browser.fill("[name=search]", "typed");
+    shop(bed, "hello");
+    bed.fleet.apply(
+        "hub",
+        &placement("shop", "strategy: {rollingUpdate: {maxUnavailable: 1}}"),
+    );
+    browser.shows("#p-shop", "Ready 3 ready v0 on 3");
+    greet(bed, "hi");
+    browser.shows("#p-shop", "Ready 3 ready v1 on 3");
+    assert_eq!(
+        browser.eval("document.activeElement.value"),
+        "typed",
+        "an update keeps focus and text"
+    );
+    let requests = browser.eval(
+        "performance.getEntriesByType('resource').filter(r => !r.name.includes('/assets/')).length",
+    );
+    assert_eq!(requests, 0, "nothing polls");
+}
+
+/// Makes member-2 reject the greeting `bad`, with markup in its message.
+fn reject_bad_greetings(bed: &Bed) {
+    let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"] });
+    let check = json!({ "expression": "object == null || object.?data.?greeting.orValue('') != 'bad'", "message": MARKUP });
+    for (kind, spec) in [
+        (
+            "Policy",
+            json!({ "matchConstraints": { "resourceRules": [rule] }, "validations": [check] }),
+        ),
+        (
+            "PolicyBinding",
+            json!({ "policyName": "polite", "validationActions": ["Deny"] }),
+        ),
+    ] {
+        let object = json!({ "apiVersion": "admissionregistration.k8s.io/v1", "kind": format!("ValidatingAdmission{kind}"),
+            "metadata": { "name": "polite" }, "spec": spec });
+        bed.fleet.apply("member-2", &object.to_string());
+    }
+    eventually("the policy is in force", || {
+        bed.fleet
+            .try_kubectl(
+                "member-2",
+                "create cm probe --from-literal greeting=bad --dry-run=server",
+                None,
+            )
+            .is_err()
+    });
+}
+
+pub fn a_failure_has_the_clusters_own_words(bed: &mut Bed) {
+    reject_bad_greetings(bed);
+    let browser = bed.open("/placements/shop");
+    greet(bed, "bad");
+    browser.shows("#failures", "ConfigMap shop/settings member-2 Failed");
+    browser.shows("#failures", MARKUP);
+    browser.shows("#summary", "1 ready 1 behind 1 failed");
+    browser.shows("#summary", "v2 on 2 v1 on 1");
+    browser.shows(
+        "#summary",
+        "Failed member-2 1 of 4 object(s) are not applied",
+    );
+    browser.shows("#c-member-2", "Failed v2 True True True False");
+    browser.shows("#c-member-2", "s ago, timeout in ");
+    bed.inspect("failure");
+    browser.click("ConfigMap shop/settings");
+    browser.shows("#difference", "- greeting: hi + greeting: bad");
+    browser.shows("#actual", MARKUP);
+    bed.inspect("failed-object");
+    // The rollout has not reached this cluster, so the earlier version is the desired one.
+    bed.open("/placements/shop/clusters/member-3/object?kind=ConfigMap&in=shop&name=settings");
+    browser.shows("#difference", "matches");
+    bed.open("/").shows("#c-member-2", "Failed shop");
+    browser.shows("#c-member-3", "Behind shop");
+    bed.inspect("fleet");
+    browser.click("member-3");
+    browser.shows("#p-shop", "Behind v1 v2");
+    bed.inspect("cluster");
+    greet(bed, "hi");
+    browser.shows("#p-shop", "Ready v3 v3");
+}
+
+pub fn versions_are_compared_without_secrets(bed: &mut Bed) {
+    let browser = bed.open("/placements/shop/versions");
+    bed.kubectl(r#"patch secret login -n shop -p {"stringData":{"password":"hunter-2"}}"#);
+    browser.shows("#v-4", "3 Compare with v3");
+    bed.inspect("versions");
+    browser.click_on("#from0");
+    browser.click_on("#to4");
+    browser.click("Compare");
+    browser.shows("main", "from v0 to v4");
+    browser.shows("main", "- greeting: hello + greeting: hi");
+    browser.shows("main", "+ password: '*** (after)'");
+    has_no_secret(bed);
+    bed.inspect("diff");
+}
+
+pub fn an_object_is_compared_with_its_cluster(bed: &mut Bed) {
+    let keep_drift = "strategy: {rollingUpdate: {maxUnavailable: 1}, applyStrategy: {whenToApply: IfNotDrifted}}";
+    bed.fleet.apply("hub", &placement("shop", keep_drift));
+    bed.kubectl("wait --for=condition=Ready crp/shop --timeout=1m");
+    let browser = bed.open("/placements/shop/clusters/member-1");
+    browser.shows("main", "Role shop/<img id=injected src=x>&\" Available");
+    bed.inspect("objects");
+    browser.click("Secret shop/login");
+    browser.shows("#difference", "matches");
+    let edit = |value: &str| {
+        let patch =
+            format!(r#"patch secret login -n shop -p {{"stringData":{{"password":"{value}"}}}}"#);
+        bed.fleet.kubectl("member-1", &patch);
+    };
+    edit("hunter-3");
+    browser.shows(
+        "#difference",
+        "- password: '*** (before)' + password: '*** (after)'",
+    );
+    has_no_secret(bed);
+    bed.inspect("object");
+    edit("hunter-2");
+    browser.shows("#difference", "matches");
+}
+
+pub fn decisions_and_events_are_listed(bed: &mut Bed) {
+    let prefer = "[{weight: 30, preference: {labelSelector: {matchLabels: {stage: canary}}}}]";
+    let policy = format!(
+        "policy: {{placementType: PickN, numberOfClusters: 1, affinity: {{clusterAffinity: \
+         {{preferredDuringSchedulingIgnoredDuringExecution: {prefer}}}}}}}"
+    );
+    bed.kubectl("create namespace cache");
+    bed.fleet.apply("hub", &placement("cache", &policy));
+    let browser = bed.open("/placements/cache/scheduling");
+    browser.shows("#c-member-1", "Chosen 30 0");
+    browser.shows("#c-member-2", "Not chosen 0 0");
+    browser.shows("h1", "Ready");
+    bed.inspect("scheduling");
+    bed.open("/placements/shop/events")
+        .shows("tbody", "Warning");
+    browser.shows("tbody", "Normal");
+    bed.inspect("events");
+}
+
+pub fn a_manifest_is_previewed(bed: &mut Bed) {
+    let browser = bed.open("/placements/cache");
+    browser.click("Preview a change");
+    browser.shows("h1", "Preview");
+    let manifest = browser.eval("document.querySelector('textarea').value");
+    let edited = manifest
+        .as_str()
+        .unwrap()
+        .replace("numberOfClusters: 1", "numberOfClusters: 2");
+    let edited = format!("# {MARKUP}\n{edited}");
+    browser.fill("textarea", &edited);
+    browser.click_on("#preview");
+    browser.shows("#plan", "add member-3");
+    browser.shows("#c-member-1", "Kept 30");
+    assert_eq!(
+        browser.eval("document.querySelector('textarea').value"),
+        edited
+    );
+    bed.inspect("preview");
+    assert_eq!(
+        bed.fleet
+            .get("hub", "crp cache", "{.spec.policy.numberOfClusters}"),
+        "1"
+    );
+    for (manifest, expected) in [
+        (placement("shop", ""), "Secret shop/login"),
+        (placement("cache", ""), "placementType is immutable"),
+        (
+            "kind: [".to_owned(),
+            "did not find expected node content at line 2",
+        ),
+    ] {
+        browser.fill("textarea", &manifest);
+        browser.click_on("#preview");
+        browser.shows("#plan", expected);
+        has_no_secret(bed);
+    }
+}
+
+pub fn addons_have_their_state(bed: &mut Bed) {
+    let (helm, web) = (Helm::new("dashboard"), Web::start());
+    let template = "{apiVersion: v1, kind: ConfigMap, metadata: {name: agent}}";
+    let chart = Chart::new("agent", "1.0.0")
+        .with(&format!("description: '{MARKUP}'\n"))
+        .file("templates/map.yaml", template);
+    helm.pack("charts", &chart);
+    let _ = helm.index("charts");
+    web.serve("/charts", &helm.path("charts"));
+    let browser = bed.open("/addons");
+    let object = |kind: &str, name: &str, spec| {
+        let object = json!({ "apiVersion": "addons.windlass.dev/v1alpha1", "kind": kind, "metadata": { "name": name }, "spec": spec });
+        bed.fleet.apply("hub", &object.to_string());
+    };
+    object(
+        "AddonRepository",
+        "stable",
+        json!({ "url": format!("{}/charts", web.url()) }),
+    );
+    object(
+        "AddonRepository",
+        "moved",
+        json!({ "url": format!("{}/moved", web.url()) }),
+    );
+    let chart = json!({ "repository": "stable", "name": "agent" });
+    object(
+        "Addon",
+        "agent",
+        json!({ "chart": chart, "namespace": "agent", "placement": { "inline": {} } }),
+    );
+    browser.shows("#a-agent", "Ready stable/agent 1.0.0 addon-agent");
+    browser.shows("#r-stable", "Ready");
+    browser.shows("#r-moved", "404");
+    browser.shows(
+        "#Charts",
+        &format!("agent Available stable 1.0.0 1 {MARKUP}"),
+    );
+    bed.inspect("addons");
+}
+
+pub fn the_keyboard_is_enough(bed: &mut Bed) {
+    let browser = bed.open("/placements?search=shop");
+    // The first stop skips the header. Then come two fields, their button, the table and its first link.
+    browser.press(&[TAB, ENTER, TAB, TAB, TAB, TAB, TAB, ENTER]);
+    browser.shows("h1", "shop");
+    browser.shows("#c-member-1 time", " ago");
+    browser.click_on("#exact");
+    assert_eq!(
+        browser.eval("document.querySelector('#c-member-1 time').dateTime"),
+        browser.text("#c-member-1 time")
+    );
+    browser.click_on("#exact");
+}

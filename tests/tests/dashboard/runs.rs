@@ -1,0 +1,77 @@
+//! Update runs, and the actions on them.
+
+use serde_json::json;
+use windlass_tests::root;
+
+use crate::Bed;
+
+pub fn create(bed: &Bed, name: &str, state: &str) {
+    let run = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterStagedUpdateRun",
+        "metadata": { "name": name }, "spec": { "placementName": "web", "stagedRolloutStrategyName": "careful", "state": state } });
+    bed.fleet.apply("hub", &run.to_string());
+}
+
+/// Clicks an action, reads its question, and confirms it.
+pub fn confirm(bed: &Bed, action: &str, question: &str) {
+    bed.browser.click(action);
+    bed.browser.shows("form", question);
+    bed.browser.click_on("#confirm");
+}
+
+pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
+    for example in ["app", "staged"] {
+        bed.fleet.apply(
+            "hub",
+            &std::fs::read_to_string(root().join(format!("docs/examples/{example}.yaml"))).unwrap(),
+        );
+    }
+    create(bed, "web-1", "Initialize");
+    let browser = bed.open("/runs");
+    browser.shows("#r-web-1", "Initialized");
+    browser.click("web-1");
+    browser.click("Start");
+    browser.click("Cancel");
+    assert_eq!(
+        bed.fleet.get("hub", "csur web-1", "{.spec.state}"),
+        "Initialize"
+    );
+    confirm(bed, "Start", "Start web-1?");
+    browser.shows(".stages > li:first-child", "member-1 Updated");
+    browser.shows(".stages > li:last-child", "Waits for approval");
+    confirm(bed, "Stop", "Stop web-1?");
+    browser.shows("h1", "Stopped");
+    confirm(bed, "Resume", "Resume web-1?");
+    browser.shows("h1", "Waiting");
+    confirm(bed, "Approve prod", "2 cluster(s) get version 0 of web");
+    browser.shows("h1", "Succeeded");
+    browser.shows(".stages", "member-2 Updated member-3 Updated");
+
+    bed.kubectl("-n web scale deployment app --replicas=4");
+    bed.open("/placements/web").shows("h1", "Reconciling");
+    create(bed, "web-2", "Run");
+    browser.shows("#summary", "1 ready 2 behind");
+    browser.shows("#summary", "web-2 Waiting");
+    bed.inspect("placement");
+    bed.open("/runs/web-2")
+        .shows(".stages", "Waits for approval");
+    bed.inspect("run");
+    bed.open("/placements").shows("#p-web", "v1 on 1 v0 on 2");
+    bed.inspect("placements");
+    bed.open("/runs").shows("#r-web-2", "Waiting for approval");
+    bed.inspect("runs");
+
+    browser.click("web-2");
+    browser.click("Roll back");
+    browser.shows("form", "from version 0, 1 to version 0");
+    browser.shows("form", "Run web-2 is in progress, and ends");
+    bed.inspect("confirm");
+    browser.click_on("#confirm");
+    browser.shows("h1", "web-rollback-0-");
+    confirm(bed, "Approve prod", "Approve stage prod");
+    browser.shows("h1", "Succeeded");
+    assert_eq!(
+        bed.fleet
+            .get("member-1", "deployment app -n web", "{.spec.replicas}"),
+        "3"
+    );
+}
