@@ -71,14 +71,19 @@ impl Http {
         Self::send(self.client.get(self.url(path)), headers)
     }
 
-    /// The status code and the body.
+    /// The status code and the body, once the first lists are complete.
     #[must_use]
     pub fn get(&self, path: &str, headers: Headers<'_>) -> (u16, String) {
-        let response = self.response(path, headers);
-        (
-            response.status().as_u16(),
-            response.text().unwrap_or_default(),
-        )
+        let mut page = (0, String::new());
+        eventually("the page has read everything", || {
+            let response = self.response(path, headers);
+            page = (
+                response.status().as_u16(),
+                response.text().unwrap_or_default(),
+            );
+            !page.1.contains("is still reading")
+        });
+        page
     }
 
     /// Sends an encoded form.

@@ -134,7 +134,7 @@ impl Comparison<'_> {
 }
 
 /// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
-fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
+pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
     let conditions = status.conditions.unwrap_or_default();
     let is_complete = is_true(&conditions, Stage::DiffReported.as_str())
         && !conditions

@@ -9,7 +9,7 @@
 //! | `html` | from view models to HTML; pure |
 //! | `delta` | the changed parts of a page; pure |
 //! | `viewer` | whose credentials a request uses |
-//! | `feed` | watches that open pages share |
+//! | `feed`, `kinds` | watches that open pages share |
 //! | `reader` | what one viewer can read of them |
 //! | `fetch` | what is read on demand |
 //! | `pages` | what each page reads and draws |
@@ -25,6 +25,7 @@ mod fetch;
 mod guard;
 mod handlers;
 mod html;
+mod kinds;
 mod live;
 mod model;
 mod pages;

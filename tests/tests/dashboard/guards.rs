@@ -22,8 +22,7 @@ pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
         assert_eq!(
             http.post(action, &[header], &form).0,
             expected,
-            "{header:?} {:.200}",
-            form
+            "{header:?} {form:.200}"
         );
     }
     assert_eq!(
@@ -33,7 +32,7 @@ pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
     assert_eq!(http.post(action, &[own], &form).0, 303);
     assert_eq!(bed.fleet.get("hub", "csur guarded", "{.spec.state}"), "Run");
 
-    let large = format!("{token}&manifest={}", "x".repeat(1024 * 1024));
+    let large = format!("{token}&manifest={}", "x".repeat(256 * 1024));
     assert_eq!(http.post("/preview", &[own], &large).0, 413);
     assert_eq!(
         http.get(&format!("/?search={}", "x".repeat(5000)), &[]).0,

@@ -14,6 +14,8 @@ pub fn a_member_goes_down(bed: &mut Bed) {
     browser.shows("main", "2 healthy 1 unhealthy");
     browser.shows("tbody tr:first-child", "member-3 Unhealthy");
     bed.inspect("unhealthy");
+    bed.open("/placements/shop/clusters/member-3/object?kind=ConfigMap&in=shop&name=settings")
+        .shows("main", "this is its last report");
     bed.open("/placements/shop")
         .shows("#c-member-3", "Unreachable");
     bed.fleet.control("start", "member-3");

@@ -50,7 +50,7 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     bed.open("/placements/web").shows("h1", "Reconciling");
     create(bed, "web-2", "Run");
     browser.shows("#summary", "1 ready 2 behind");
-    browser.shows("#summary", "web-2 Waiting");
+    browser.shows("#summary", "web-2 Waiting Stage prod waits for approval");
     bed.inspect("placement");
     bed.open("/runs/web-2")
         .shows(".stages", "Waits for approval");

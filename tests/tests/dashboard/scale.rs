@@ -15,6 +15,7 @@ pub fn a_large_fleet_scrolls(bed: &mut Bed) {
         ("/placements/app-000", "c-store", 1000),
         ("/placements", "p-app", 500),
     ] {
+        assert_eq!(bed.local.http.get(path, &[]).0, 200);
         let browser = bed.open(path);
         browser.shows("#rest", "25 of ");
         let entries = "[...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]";

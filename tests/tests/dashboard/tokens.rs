@@ -59,7 +59,9 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
 
     grant(bed, "ann", "view");
     reload_until(bed, "/runs/guarded", "Approve prod");
-    assert_eq!(browser.text("#notices"), "");
+    eventually("the role covers the page", || {
+        browser.text("#notices").is_empty()
+    });
     runs::confirm(bed, "Approve prod", "Approve stage prod");
     browser.shows(
         "#problem",
@@ -90,6 +92,10 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     browser.shows("h1", "Succeeded");
     runs::confirm(bed, "Roll back", "to version 0");
     browser.shows("h1", "web-rollback-0-");
+    // The canary is back, and the others still have the higher version.
+    browser.open(&bed.served.url("/placements/web"));
+    browser.shows("#c-member-1", "Ready v0");
+    browser.shows("#c-member-2", "Behind v1");
     let passed = bed.served.get("/", &[("x-forwarded-access-token", &token)]);
     assert!(
         passed.1.contains("member-1") && !passed.1.contains("Sign out"),
@@ -116,7 +122,7 @@ pub fn a_tenant_sees_one_namespace(bed: &mut Bed) {
     browser.click("Show");
     browser.click("cache/of-cache");
     browser.shows("#c-member-1", "member-1");
-    browser.shows("#notices", "Unreachable clusters are not shown");
+    browser.shows("#notices", "Cluster health and timeouts are not shown");
     bed.inspect("tenant");
     browser.click("Events");
     browser.shows("tbody", "Normal");
@@ -171,14 +177,19 @@ pub fn a_hundred_users_share_one_watch(bed: &mut Bed) {
     };
     let first = open(&tokens[0]);
     let with_one = watches();
+    assert!(
+        with_one.iter().all(|watches| *watches >= 2),
+        "the hub and the page: {with_one:?}"
+    );
     let mut others: Vec<_> = tokens[1..].iter().map(open).collect();
     eventually("there are no more watches than for one page", || {
         watches().iter().zip(with_one).all(|(now, one)| *now <= one)
     });
 
-    // The pages stay live without the user whose token has started the watch.
+    // The pages stay live without the user who came first, and when the token of the last one stops working.
+    let _revoked = others.pop();
     drop(first);
-    bed.kubectl("delete serviceaccount viewer-0");
+    bed.kubectl("delete serviceaccount viewer-0 viewer-99");
     bed.fleet.control("stop", "hub");
     bed.fleet.control("start", "hub");
     bed.fleet.apply("hub", &pages::placement("later", ""));

@@ -84,7 +84,7 @@ impl Prepared {
         }
         match &self.write {
             Write::Approval(request) => {
-                drop(act::approve_request(hub, &self.run, request, "the dashboard").await?)
+                act::approve_request(hub, &self.run, request, "the dashboard").await?;
             }
             Write::State(state) => act::set_state(hub, &self.run, *state).await?,
             Write::Create(new) => {

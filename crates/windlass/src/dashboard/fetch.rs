@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Snapshot};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, clock, files};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Target;
@@ -19,11 +20,13 @@ use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::Manifest;
+use windlass_status::freshness::lag;
 
 use super::model::notice::Problem;
-use crate::comparison::{Compared, Comparison, Objects};
-use crate::members::Members;
-use crate::plan::existing;
+use super::model::placement::unhealthy;
+use crate::comparison::{Compared, Comparison, Objects, reported};
+use crate::members::{Members, Use};
+use crate::plan::{self, existing, proposal};
 
 /// The content of one version of a placement, with envelopes opened.
 pub async fn content(
@@ -134,28 +137,94 @@ impl Delivery {
     }
 
     /// Asks the cluster, if the viewer can read the hub's credentials for it. Otherwise, uses the binding's status.
-    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<Compared, Problem> {
-        let known = self.cluster.iter().cloned().collect();
+    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<Answer, Problem> {
+        let name = &self.binding.spec.target_cluster;
+        // A status about an earlier version says nothing about this manifest.
+        let status = self
+            .binding
+            .status
+            .clone()
+            .filter(|_| lag(&self.binding) == 0);
+        let from_status = |why: String| Compared {
+            error: Some(why),
+            ..reported(name.clone(), status.clone().unwrap_or_default(), "")
+        };
+        let cluster = match &self.cluster {
+            Ok(cluster) => cluster,
+            Err(problem) => return Ok(Answer::Complete(from_status(problem.to_string()))),
+        };
+        if let Some(condition) = unhealthy(cluster) {
+            let why = format!(
+                "the cluster is not healthy, so this is its last report. {}",
+                condition.message
+            );
+            return Ok(Answer::Complete(from_status(why)));
+        }
+        let members = Members::new(&self.client, vec![Arc::clone(cluster)]);
+        let members = members.map_err(|error| Problem::Failed(error.to_string()))?;
+        let member = match members.connect(name, Use::Read).await {
+            Ok(member) => member,
+            Err(why) => return Ok(Answer::Complete(from_status(why))),
+        };
         let comparison = Comparison {
             placement: &self.placement,
             question: Question::Differences,
             objects: Objects::Listed,
-            members: Members::new(&self.client, known)
-                .map_err(|error| Problem::Failed(error.to_string()))?,
-            member: None,
+            members,
+            member: Some(member),
         };
         let target = Target {
             manifests: Ok(Arc::new([manifest])),
-            status: self.binding.status.clone(),
+            status: None,
         };
-        let mut compared = comparison
-            .one(self.binding.spec.target_cluster.clone(), target)
-            .await;
-        if let (Some(error), Err(problem)) = (&mut compared.error, &self.cluster) {
-            *error = problem.to_string();
-        }
-        Ok(compared)
+        let compared = comparison.one(name.clone(), target).await;
+        Ok(match compared.error {
+            Some(why) => Answer::Failed(from_status(why)),
+            None => Answer::Complete(compared),
+        })
     }
+}
+
+/// The result of a comparison.
+pub enum Answer {
+    /// Another attempt would give the same.
+    Complete(Compared),
+    /// The request to the cluster has failed, so this comes from the status.
+    Failed(Compared),
+}
+
+/// Plans a pasted manifest. `namespace` is that of a ResourcePlacement that names none.
+pub async fn plan(
+    client: Client,
+    text: String,
+    namespace: String,
+    filter: ApiFilter,
+) -> Result<plan::View, Problem> {
+    /// The YAML parser's time is the length of the text times its depth, and each level needs a bracket.
+    const MOST_BRACKETS: usize = 1000;
+    // Every plan needs this permission, and users without it should not make the process parse anything.
+    let clusters = Api::<MemberCluster>::all(client.clone());
+    let allowed = clusters
+        .list_metadata(&ListParams::default().limit(1))
+        .await;
+    allowed
+        .map_err(|error| Problem::of("memberclusters".to_owned(), &ApiError::from_kube(error)))?;
+    let unusable = |why: String| Problem::Failed(format!("The manifest can't be used: {why}"));
+    if text.matches(['[', '{']).count() > MOST_BRACKETS {
+        return Err(unusable(format!(
+            "it has more than {MOST_BRACKETS} brackets; paste only the placement"
+        )));
+    }
+    let parse = move || files::values(&text).and_then(proposal::the_placement);
+    let parsed = clock::spawn_blocking("dashboard manifest", parse)
+        .await
+        .map_err(|_| Problem::bug())?;
+    let wanted = proposal::named(Some(parsed.map_err(unusable)?), None, None, &namespace);
+    let wanted = wanted.map_err(|why| unusable(why.to_string()))?;
+    let view = plan::View::read(&client, wanted, &[], filter).await;
+    let mut view = view.map_err(|error| Problem::Failed(error.to_string()))?;
+    view.leave_out_manifests();
+    Ok(view)
 }
 
 /// The manifest of an existing placement, to edit.

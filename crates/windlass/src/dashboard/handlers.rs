@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, SET_COOKIE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use windlass_api::ObjectKey;
-use windlass_cluster::{ApiError, clock, files};
+use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 
 use super::guard::{self, Refusal};
@@ -25,12 +25,11 @@ use super::route::{Action, Fields, Page, Route};
 use super::viewer::{Access, Credentials, TOKEN_COOKIE, Viewer};
 use super::{actions, fetch};
 use crate::cli::Failure;
-use crate::plan::{self, proposal};
 
 /// Bytes of a URL's path and query.
 const LONGEST_URL: usize = 4096;
 /// Bytes of the encoded preview form.
-const LARGEST_MANIFEST: usize = 1024 * 1024;
+const LARGEST_MANIFEST: usize = 256 * 1024;
 /// Bytes of any other form.
 const LARGEST_FORM: usize = 32 * 1024;
 /// Browsers drop a cookie with more than 4096 bytes of name and value.
@@ -280,7 +279,7 @@ async fn submit(
     let visit = Visit::begin(&app, &uri, &headers).await?;
     Ok(match &visit.route.page {
         Page::Confirm(name, action) => {
-            match act(&app, &visit, (visit.route.key(name), action.clone()), body).await {
+            match act(&visit, &visit.route.key(name), action.clone(), body).await {
                 Ok(run) => Redirect::to(&Route::run(&run).to_string()).into_response(),
                 Err(problem) => visit.answer_or_explain(Err(problem)),
             }
@@ -291,21 +290,19 @@ async fn submit(
 }
 
 async fn act(
-    app: &App,
     visit: &Visit,
-    (key, action): (ObjectKey, Action),
+    key: &ObjectKey,
+    action: Action,
     body: Body,
 ) -> Result<ObjectKey, Problem> {
     let fields = form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
-    let work = async move {
-        let prepared = actions::prepare(&hub, &key, action).await.map_err(failed)?;
-        prepared
-            .carry_out(&hub, fields.get("question"))
-            .await
-            .map_err(failed)
-    };
-    let run = app.painter.job(work).await?;
+    // Not a job: stopping a run must not wait for previews.
+    let prepared = actions::prepare(&hub, key, action).await.map_err(failed)?;
+    let run = prepared
+        .carry_out(&hub, fields.get("question"))
+        .await
+        .map_err(failed)?;
     tracing::info!(user = visit.name, url = %visit.route, "a user has changed an update run in the dashboard");
     Ok(run)
 }
@@ -319,20 +316,13 @@ async fn preview(app: &App, visit: &Visit, body: Body) -> Result<Content, Proble
         .or(viewer.namespace.as_ref())
         .map_or("default", String::as_str)
         .to_owned();
-    let (client, filter, text) = (
+    let plan = fetch::plan(
         viewer.client.clone(),
-        app.painter.filter.clone(),
         manifest.to_owned(),
+        namespace,
+        app.painter.filter.clone(),
     );
-    let plan = async move {
-        let placement = files::values(&text).and_then(proposal::the_placement);
-        let placement = placement.map_err(|why| format!("The manifest can't be used: {why}"))?;
-        let wanted = proposal::named(Some(placement), None, None, &namespace)?;
-        let mut view = plan::View::read(&client, wanted, &[], filter).await?;
-        view.leave_out_manifests();
-        Ok(view)
-    };
-    let result = app.painter.job(async { plan.await.map_err(failed) }).await;
+    let result = app.painter.job(plan).await;
     Ok(html::preview::page(
         &visit.route,
         manifest,

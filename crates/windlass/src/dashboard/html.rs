@@ -21,6 +21,15 @@ pub struct Content {
     pub status: StatusCode,
     title: String,
     pub body: Markup,
+    pub lifetime: Lifetime,
+}
+
+/// How long a drawn page is valid.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Lifetime {
+    UntilChanged,
+    /// A request for it has failed, and no change may come that causes another one.
+    UntilRetried,
 }
 
 impl Content {
@@ -29,6 +38,7 @@ impl Content {
             status: StatusCode::OK,
             title: title.into(),
             body,
+            lifetime: Lifetime::UntilChanged,
         }
     }
 

@@ -16,7 +16,7 @@ use windlass_hub::ApiFilter;
 
 use super::delta::{Sent, hash};
 use super::feed::Feeds;
-use super::html::{self, Content};
+use super::html::{self, Content, Lifetime};
 use super::model::notice::Problem;
 use super::pages::{self, Draw};
 use super::reader::Reader;
@@ -25,12 +25,17 @@ use super::viewer::Viewer;
 
 /// Drawn pages that are kept for other viewers.
 const KEPT: usize = 16;
-/// Previews, diffs and actions that run at the same time.
+/// Previews, diffs and object pages that are read at the same time.
 const JOBS: usize = 4;
 /// Open pages.
 const STREAMS: usize = 500;
 /// The longest pause after an expensive page, before its next version.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+/// The pause before a page is drawn again after a request for it has failed.
+const RETRY: Duration = Duration::from_secs(3);
+/// The version of such a page.
+const OUTDATED: u64 = 0;
 
 type Drawing = Arc<OnceCell<Content>>;
 
@@ -39,7 +44,7 @@ pub struct Painter {
     feeds: Arc<Feeds>,
     recent: Mutex<VecDeque<(u64, Drawing)>>,
     /// One page is drawn at a time, so that viewers can't take more than one core from a hub.
-    drawing: Semaphore,
+    drawing: Arc<Semaphore>,
     jobs: Arc<Semaphore>,
     streams: Arc<Semaphore>,
 }
@@ -57,7 +62,7 @@ impl Painter {
             filter,
             feeds: Feeds::new(),
             recent: Mutex::default(),
-            drawing: Semaphore::new(1),
+            drawing: Arc::new(Semaphore::new(1)),
             jobs: Arc::new(Semaphore::new(JOBS)),
             streams: Arc::new(Semaphore::new(STREAMS)),
         })
@@ -67,8 +72,7 @@ impl Painter {
     pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
         let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
-        let version = read.version;
-        (self.draw(route, read, &reader).await, version)
+        self.draw(route, read, &reader).await
     }
 
     /// The changes of a page of which the browser has this version; none if too many pages are open.
@@ -83,7 +87,7 @@ impl Painter {
             reader: Reader::new(Arc::clone(&self.feeds), viewer),
             painter: Arc::clone(self),
             route,
-            version,
+            version: version.unwrap_or(OUTDATED),
             sent: Sent::default(),
             pause: None,
         };
@@ -127,14 +131,22 @@ impl Painter {
         }
     }
 
-    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> Content {
+    /// Also returns the version that the browser has with this content.
+    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> (Content, u64) {
         let content = match read.draw {
             Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
             Ok(Draw::Private(_, draw)) => self.job(draw).await,
             Err(problem) => Err(problem),
         };
         let content = content.unwrap_or_else(|problem| html::problem::page(route, &problem));
-        html::problem::with_notices(reader.notices(), content)
+        let version = match content.lifetime {
+            Lifetime::UntilChanged => read.version,
+            Lifetime::UntilRetried => OUTDATED,
+        };
+        (
+            html::problem::with_notices(reader.notices(), content),
+            version,
+        )
     }
 
     async fn shared(&self, version: u64, draw: Box<dyn FnOnce() -> Content + Send>) -> Content {
@@ -151,7 +163,12 @@ impl Painter {
                 })
         };
         let drawn = drawing.get_or_init(|| async {
-            let _turn = self.drawing.acquire().await;
+            let turn = Arc::clone(&self.drawing).acquire_owned().await;
+            // The work keeps its turn, because it continues if the browser leaves.
+            let draw = move || {
+                let _turn = turn;
+                draw()
+            };
             let drawn = clock::spawn_blocking("dashboard page", draw).await;
             drawn.unwrap_or_else(|_| html::problem::alone(&Problem::bug()))
         });
@@ -163,7 +180,7 @@ struct OpenPage {
     painter: Arc<Painter>,
     route: Route,
     reader: Reader,
-    version: Option<u64>,
+    version: u64,
     sent: Sent,
     /// Before the next version; none before the first one.
     pause: Option<Duration>,
@@ -177,29 +194,32 @@ impl OpenPage {
             let is_first = self.pause.is_none();
             if let Some(pause) = self.pause.replace(Duration::ZERO) {
                 clock::sleep(pause).await;
-                self.reader.changed().await;
+                if self.version != OUTDATED {
+                    self.reader.changed().await;
+                }
             }
             let read = self.painter.read(&self.route, &mut self.reader).await;
             if self.reader.is_signed_out() {
                 return None;
             }
-            let version = read.version;
-            let mut message = json!({ "version": version.to_string() });
-            if self.version.replace(version) != Some(version) {
+            let mut message = json!({});
+            if self.version != read.version {
                 let began = clock::monotonic();
-                let content = self.painter.draw(&self.route, read, &self.reader).await;
+                let content;
+                (content, self.version) = self.painter.draw(&self.route, read, &self.reader).await;
                 // The more work pages are, the less often they are drawn.
-                self.pause = Some(
-                    clock::monotonic()
-                        .saturating_duration_since(began)
-                        .min(LONGEST_PAUSE),
-                );
+                let took = clock::monotonic().saturating_duration_since(began);
+                self.pause = Some(if self.version == OUTDATED {
+                    RETRY
+                } else {
+                    took.min(LONGEST_PAUSE)
+                });
                 if let Some(steps) = self.sent.update(&content.body.0) {
-                    (message["title"], message["steps"]) =
-                        (json!(content.full_title()), json!(steps));
+                    message = json!({ "title": content.full_title(), "steps": steps });
                 }
             }
             if is_first || message.get("steps").is_some() {
+                message["version"] = json!(self.version.to_string());
                 return Some(Event::default().data(message.to_string()));
             }
         }

@@ -1,9 +1,11 @@
 //! What each page reads, and how it is drawn from that.
 
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::member::MemberCluster;
@@ -16,11 +18,11 @@ use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
 
 use super::delta::hash;
-use super::feed::Watched;
-use super::fetch::{self, Delivery};
-use super::html::{self, Content};
+use super::feed::{BY_PARENT, Watched};
+use super::fetch::{self, Answer, Delivery};
+use super::html::{self, Content, Lifetime};
 use super::model::notice::Problem;
-use super::model::placement::{Placed, Surroundings, omitted};
+use super::model::placement::{Placed, Surroundings, is_external, needs_bindings, unhealthy};
 use super::model::{addons, events, fleet, object, run, scheduling, versions};
 use super::reader::Reader;
 use super::route::{Page, Route, Tab};
@@ -110,30 +112,60 @@ async fn all_placed(
         ["ClusterResourcePlacements", "ResourcePlacements"],
     )
     .await?;
-    let mut all = Vec::new();
-    for placement in placements {
-        // Bindings are numerous, so lists watch them only if a status is incomplete.
-        let bindings = match omitted(&placement) {
-            0 => Vec::new(),
-            _ => reader
-                .owned(&ObjectKey::of(&*placement))
-                .await
-                .unwrap_or_default(),
-        };
-        all.push((placement, bindings));
-    }
-    Ok(move || {
-        all.into_iter()
-            .map(|(placement, bindings)| Placed::new(placement, &bindings))
+    // Bindings are numerous, so lists watch them only where a status is not enough.
+    let needing = |needs: fn(&Placement) -> bool| -> BTreeSet<String> {
+        let found = placements.iter().filter(|placement| needs(placement));
+        found
+            .map(|placement| placement.namespace().unwrap_or_default())
             .collect()
-    })
+    };
+    let (with_bindings, with_runs) = (needing(needs_bindings), needing(is_external));
+    let bindings = caches::<Binding>(with_bindings, reader, "Clusters that a status omits").await;
+    let runs = caches::<UpdateRun>(with_runs, reader, "Target versions").await;
+    let placed = move |placement: Arc<Placement>| {
+        let bindings = owned(&bindings, &placement, needs_bindings);
+        let runs = owned(&runs, &placement, is_external);
+        Placed::new(placement, &bindings, &runs)
+    };
+    Ok(move || placements.into_iter().map(placed).collect())
+}
+
+/// The cache of a kind for each of these namespaces in which the viewer can read it.
+async fn caches<K: Watched + Scoped>(
+    namespaces: BTreeSet<String>,
+    reader: &mut Reader,
+    missing: &'static str,
+) -> HashMap<String, Cache<K>> {
+    let mut all = HashMap::new();
+    for namespace in namespaces {
+        let cache = reader.scoped::<K>(&namespace).await;
+        all.extend(
+            reader
+                .optional(missing, cache)
+                .map(|cache| (namespace, cache)),
+        );
+    }
+    all
+}
+
+/// The objects of a placement, if it needs them.
+fn owned<K: Watched>(
+    caches: &HashMap<String, Cache<K>>,
+    placement: &Placement,
+    needs: fn(&Placement) -> bool,
+) -> Vec<Arc<K>> {
+    let key = ObjectKey::of(placement);
+    let cache = caches.get(&key.namespace).filter(|_| needs(placement));
+    cache
+        .map(|cache| cache.by_index(BY_PARENT, &key.to_string()))
+        .unwrap_or_default()
 }
 
 /// The clusters, for a page that only needs their health.
 async fn clusters(reader: &mut Reader) -> Vec<Arc<MemberCluster>> {
     let clusters = reader.all::<MemberCluster>().await;
     reader
-        .optional("Unreachable clusters", clusters)
+        .optional("Cluster health and timeouts", clusters)
         .as_ref()
         .map(Cache::list)
         .unwrap_or_default()
@@ -192,7 +224,7 @@ async fn of_tab(
     let clusters = clusters(reader).await;
     let bindings = reader.owned::<Binding>(&key).await;
     let bindings = reader
-        .optional("Timeouts and scores", bindings)
+        .optional("Timeouts and clusters that the status omits", bindings)
         .unwrap_or_default();
     let mut picture = Picture::of(placement, clock::now());
     let runs = match picture.is_external() {
@@ -209,7 +241,7 @@ async fn of_tab(
     }
     (picture.clusters, picture.bindings) = (clusters, bindings);
     shared(move || {
-        let placed = Placed::new(Arc::clone(&picture.placement), &picture.bindings);
+        let placed = Placed::new(Arc::clone(&picture.placement), &picture.bindings, &runs);
         let surroundings =
             Surroundings::of(&picture.placement, &picture.bindings, &picture.clusters);
         let overview = placed.overview(&surroundings);
@@ -249,8 +281,16 @@ async fn of_diff(
     let draw = async move {
         let before = fetch::content(&client, &key, (indexes[0], &from), &filter).await?;
         let after = fetch::content(&client, &key, (indexes[1], &to), &filter).await?;
-        let changes = versions::changes(&before.manifests, &after.manifests);
-        Ok(html::object::changes(&key, indexes, &changes))
+        let draw = move || {
+            html::object::changes(
+                &key,
+                indexes,
+                &versions::changes(&before.manifests, &after.manifests),
+            )
+        };
+        clock::spawn_blocking("dashboard diff", draw)
+            .await
+            .map_err(|_| Problem::bug())
     };
     Ok(Draw::Private(version, draw.boxed()))
 }
@@ -286,27 +326,50 @@ async fn of_objects(
             .groups
             .by_name(&delivery.binding.spec.resource_snapshot_name)
             .is_some(),
-        delivery.cluster.as_deref().map(fleet::is_unreachable),
+        delivery
+            .cluster
+            .as_deref()
+            .map(|cluster| unhealthy(cluster).is_some()),
     ));
-    let draw = async move {
-        let (index, manifests) = delivery.desired().await?;
-        let Some(id) = id else {
-            let objects = object::list(&manifests, &delivery.binding, &route.search);
-            return Ok(html::object::list(&route, (&key, &name), index, &objects));
-        };
-        let manifest = manifests
-            .iter()
-            .find(|manifest| manifest.id.any_version() == id);
-        let absent = || Problem::Absent(format!("Version {index} has no {id} for cluster {name}."));
-        let manifest = manifest.ok_or_else(absent)?;
-        let compared = delivery.compare(Arc::clone(manifest)).await?;
-        Ok(html::object::one(
-            (&key, &name),
-            index,
-            &object::one(manifest, &delivery.binding, compared),
+    Ok(Draw::Private(
+        version,
+        draw_objects(delivery, id, route).boxed(),
+    ))
+}
+
+/// One object, or without its identifier, the list of all.
+async fn draw_objects(
+    delivery: Delivery,
+    id: Option<ManifestId>,
+    route: Route,
+) -> Result<Content, Problem> {
+    let (index, manifests) = delivery.desired().await?;
+    let (binding, cluster) = (&delivery.binding, delivery.cluster.as_deref().ok());
+    let place = object::Place::of(&delivery.placement, binding, cluster, index);
+    let Some(id) = id else {
+        return Ok(html::object::list(
+            &route,
+            &place,
+            &object::list(&manifests, binding, &route.search),
+        ));
+    };
+    let manifest = manifests
+        .iter()
+        .find(|manifest| manifest.id.any_version() == id);
+    let absent = || {
+        Problem::Absent(format!(
+            "Version {index} has no {id} for cluster {}.",
+            place.cluster
         ))
     };
-    Ok(Draw::Private(version, draw.boxed()))
+    let manifest = manifest.ok_or_else(absent)?;
+    let (compared, lifetime) = match delivery.compare(Arc::clone(manifest)).await? {
+        Answer::Complete(compared) => (compared, Lifetime::UntilChanged),
+        Answer::Failed(compared) => (compared, Lifetime::UntilRetried),
+    };
+    let mut content = html::object::one(&place, &object::one(manifest, binding, compared));
+    content.lifetime = lifetime;
+    Ok(content)
 }
 
 async fn of_run(key: ObjectKey, route: Route, reader: &mut Reader) -> Result<Draw, Problem> {

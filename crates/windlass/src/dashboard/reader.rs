@@ -13,17 +13,14 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
 use kube::api::ListParams;
 use kube::core::Request;
-use kube::{Api, Client, ResourceExt};
-use windlass_api::addon::{Addon, AddonChart, AddonRepository};
-use windlass_api::member::MemberCluster;
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope, SnapshotMeta, UpdateRun};
-use windlass_api::{Condition, ObjectKey, labels};
+use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache};
 use windlass_hub::FIELD_MANAGER;
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_plan::owner::{placement_of, placement_of_run};
 
 use super::delta::hash;
 use super::feed::{BY_PARENT, Feeds, Source, Subscription, Watched};
@@ -69,6 +66,12 @@ impl Pass {
             versions: Vec::new(),
             notices: Vec::new(),
             wake_at: None,
+        }
+    }
+
+    fn note(&mut self, notice: Notice) {
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
         }
     }
 
@@ -130,7 +133,7 @@ impl Reader {
 
     /// For what a page can do without. The page then says that `missing` is not shown, and why.
     pub fn optional<T>(&mut self, missing: &'static str, result: Result<T, Problem>) -> Option<T> {
-        let notice = |problem| self.pass.notices.push(Notice::Missing(missing, problem));
+        let notice = |problem| self.pass.note(Notice::Missing(missing, problem));
         result.map_err(notice).ok()
     }
 
@@ -329,7 +332,7 @@ impl Reader {
             )));
         }
         if let Some(first) = cache.unreadable().first() {
-            notices.push(Notice::Unreadable(format!(
+            self.pass.note(Notice::Unreadable(format!(
                 "{resource} {}: {}",
                 first.key, first.error
             )));
@@ -365,94 +368,5 @@ async fn list_one(client: &Client, source: &Source) -> Result<(), ApiError> {
         .map_err(ApiError::from_kube)
 }
 
-/// Pages show the message of a cluster's condition only if it is the last one or is not True. With thousands of
-/// clusters, the other messages would take most of the memory.
-fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
-    let earlier = conditions
-        .iter_mut()
-        .flat_map(|list| list.iter_mut().rev().skip(1));
-    for condition in earlier.filter(|condition| condition.status == "True") {
-        condition.message = String::new();
-    }
-}
-
-impl Watched for Placement {
-    fn trim(&mut self) {
-        self.metadata
-            .annotations
-            .iter_mut()
-            .for_each(|all| drop(all.remove(labels::KUBECTL_LAST_APPLIED)));
-        let entries = self
-            .status
-            .iter_mut()
-            .flat_map(|status| status.placement_statuses.iter_mut().flatten());
-        entries.for_each(|entry| trim_messages(&mut entry.conditions));
-    }
-}
-
-impl Watched for Binding {
-    fn trim(&mut self) {
-        (
-            self.metadata.annotations,
-            self.metadata.finalizers,
-            self.metadata.owner_references,
-        ) = (None, None, None);
-        self.status
-            .iter_mut()
-            .for_each(|status| trim_messages(&mut status.conditions));
-    }
-
-    fn parent(&self) -> Option<String> {
-        placement_of(self).map(|key| key.to_string())
-    }
-}
-
-impl Watched for PolicySnapshot {
-    fn trim(&mut self) {
-        if self
-            .labels()
-            .get(labels::IS_LATEST_SNAPSHOT)
-            .is_some_and(|latest| latest == "false")
-        {
-            self.status = None;
-        }
-    }
-
-    fn parent(&self) -> Option<String> {
-        placement_of(self).map(|key| key.to_string())
-    }
-}
-
-impl Watched for SnapshotMeta {
-    fn parent(&self) -> Option<String> {
-        placement_of(self).map(|key| key.to_string())
-    }
-}
-
-impl Watched for UpdateRun {
-    fn parent(&self) -> Option<String> {
-        Some(placement_of_run(self).to_string())
-    }
-}
-
-impl Watched for Event {
-    fn parent(&self) -> Option<String> {
-        let about = &self.involved_object;
-        let namespace = about.namespace.as_deref().unwrap_or_default();
-        Some(ObjectKey::namespaced(namespace, about.name.as_ref()?).to_string())
-    }
-}
-
-impl Watched for AddonChart {
-    fn trim(&mut self) {
-        self.spec
-            .versions
-            .iter_mut()
-            .for_each(|version| (version.urls, version.digest) = (None, None));
-    }
-}
-
-impl Watched for MemberCluster {}
-impl Watched for Lease {}
-impl Watched for Addon {}
-impl Watched for AddonRepository {}
+#[cfg(test)]
+mod tests;

@@ -122,13 +122,13 @@ pub fn cluster(route: &Route, cluster: &Cluster) -> Content {
             @if !cluster.labels.is_empty() { div { dt { "Labels" } dd { (labels(&cluster.labels, usize::MAX)) } } }
         }
         @if let Some(placements) = &cluster.placements {
-            (table("Placements", &["Placement", "State", "Version", "Latest version", "Details"], &html! {
+            (table("Placements", &["Placement", "State", "Version", "Target version", "Details"], &html! {
                 @for here in placements.listed.iter().take(route.rows) {
                     tr id={ "p-" (here.placement) } {
                         th scope="row" { (placement_link(&here.placement)) }
                         td { (here.state.badge()) }
                         td { (version(here.version)) }
-                        td { (version(here.latest)) }
+                        td { (version(here.target)) }
                         td { a href=(Route::placement(&here.placement, Tab::Objects(cluster.name.clone()))) { "Objects" } }
                     }
                 }

@@ -8,16 +8,12 @@ use super::parts::{
     cluster_link, code, diff, filter, long, more, or_dash, placement_link, same_namespace, table,
     version,
 };
-use crate::dashboard::model::object::{Actual, LEFT_OVER, Object, Report};
+use crate::dashboard::model::object::{Actual, LEFT_OVER, Object, Place, Report};
 use crate::dashboard::model::versions::Change;
 use crate::dashboard::route::{Route, Tab};
 
-pub fn list(
-    route: &Route,
-    (key, cluster): (&ObjectKey, &str),
-    index: u64,
-    objects: &[Report],
-) -> Content {
+pub fn list(route: &Route, place: &Place, objects: &[Report]) -> Content {
+    let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let rows = html! {
         @for object in objects.iter().take(route.rows) {
             tr {
@@ -35,6 +31,7 @@ pub fn list(
     let body = html! {
         h1 { (title) }
         p.muted { "The last report of cluster " (cluster_link(cluster)) " about " (version(Some(index))) " of " (placement_link(key)) }
+        @if let Some(note) = &place.note { p.notice { (long(note)) } }
         (filter(route, &same_namespace(route)))
         (table("Objects", &["Object", "State", "The cluster reports"], &rows))
         (more(route, objects.len(), "No objects found."))
@@ -42,7 +39,8 @@ pub fn list(
     Content::new(title, body)
 }
 
-pub fn one((key, cluster): (&ObjectKey, &str), index: u64, object: &Object) -> Content {
+pub fn one(place: &Place, object: &Object) -> Content {
+    let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
         h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
         p.muted {

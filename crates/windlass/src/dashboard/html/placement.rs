@@ -53,7 +53,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             }
             @for note in &overview.notes { p { (long(note)) } }
             @for view in runs.iter().take(RUNS) {
-                p { "Update run " a href=(Route::run(&run::key(view))) { (view.run) } " " (run::phase(view.state)) }
+                p { "Update run " a href=(Route::run(&run::key(view))) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
             }
         }
         nav.tabs #tabs aria-label="Placement" {
@@ -85,7 +85,7 @@ pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
         (failures(&overview.key, &matching))
         (filter(route, &same_namespace(route)))
         (table("Clusters", &headings, &rows))
-        (more(route, matching.len(), "No clusters found. The Scheduling tab shows why clusters were not chosen."))
+        (more(route, matching.len(), "No clusters found."))
     }
 }
 

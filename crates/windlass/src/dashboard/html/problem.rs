@@ -3,8 +3,8 @@
 use http::StatusCode;
 use maud::{Markup, html};
 
-use super::Content;
 use super::parts::{long, namespace_field, time};
+use super::{Content, Lifetime};
 use crate::dashboard::model::notice::{Notice, Problem};
 use crate::dashboard::route::{Page, Route};
 
@@ -35,6 +35,10 @@ fn with_advice(problem: &Problem, advice: &Markup) -> Content {
         html! { h1 { (problem.title()) } p #problem { (long(&problem.to_string())) } (advice) };
     Content {
         status: status(problem),
+        lifetime: match problem {
+            Problem::Outage(_) => Lifetime::UntilRetried,
+            _ => Lifetime::UntilChanged,
+        },
         ..Content::new(problem.title(), body)
     }
 }

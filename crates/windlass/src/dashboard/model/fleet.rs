@@ -67,11 +67,7 @@ pub struct Here {
     pub placement: ObjectKey,
     pub state: State,
     pub version: Option<u64>,
-    pub latest: Option<u64>,
-}
-
-pub fn is_unreachable(cluster: &MemberCluster) -> bool {
-    unhealthy(cluster).is_some()
+    pub target: Option<u64>,
 }
 
 pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
@@ -139,7 +135,7 @@ fn by_cluster(
                     placement: overview.key.clone(),
                     state: on.state,
                     version: on.version,
-                    latest: overview.latest,
+                    target: overview.target,
                 }));
         }
     }
@@ -306,7 +302,7 @@ mod tests {
             placement("db", "0", "", &[entry("a", "0", "Available")]),
             placement("web", "2", "", &web),
         ]
-        .map(|placement| Placed::new(placement, &[]))
+        .map(|placement| Placed::new(placement, &[], &[]))
     }
 
     #[test]

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{ManifestReason, Stage};
+use windlass_api::member::MemberCluster;
 use windlass_api::placement::{FailedResourcePlacement, PatchDetail, ResourceIdentifier};
-use windlass_api::scoped::Binding;
-use windlass_api::text;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{ObjectKey, text};
 use windlass_member::diff::between;
 use windlass_plan::identifier::id_of;
 use windlass_render::differences::redact;
@@ -16,10 +17,49 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::is_true;
 use windlass_status::freshness::lag;
 
+use super::placement::unhealthy;
 use super::versions::{LONGEST_TEXT, unified};
 use super::{Badge, Tone};
 use crate::comparison::Compared;
 use crate::diff::text::versions;
+
+/// A version of a placement on a cluster.
+pub struct Place {
+    pub placement: ObjectKey,
+    pub cluster: String,
+    pub version: u64,
+    /// Why the cluster's report may be outdated, or what the cluster waits for.
+    pub note: Option<String>,
+}
+
+impl Place {
+    pub fn of(
+        placement: &Placement,
+        binding: &Binding,
+        cluster: Option<&MemberCluster>,
+        version: u64,
+    ) -> Self {
+        let silence = cluster.and_then(unhealthy).map(|condition| {
+            format!(
+                "The cluster is not healthy, so this is its last report. {}",
+                condition.message
+            )
+        });
+        let status = binding.status.as_ref().filter(|_| lag(binding) == 0);
+        let mut conditions = status
+            .into_iter()
+            .flat_map(|status| status.conditions.iter().flatten());
+        let open = conditions.find(|condition| {
+            Stage::parse(&condition.type_).is_some() && condition.status != "True"
+        });
+        Self {
+            placement: ObjectKey::of(placement),
+            cluster: binding.spec.target_cluster.clone(),
+            version,
+            note: silence.or_else(|| open.map(|condition| condition.message.clone())),
+        }
+    }
+}
 
 /// What a cluster reports about an object.
 #[derive(Clone)]

@@ -9,8 +9,10 @@ use windlass_aggregator::readiness::{self, Readiness};
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{PerClusterPlacementStatus as Entry, PlacementType};
-use windlass_api::scoped::{Binding, Placement};
+use windlass_api::placement::{
+    PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
+};
+use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, names};
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
@@ -18,7 +20,7 @@ use windlass_status::freshness::lag;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 
-use super::{Badge, Tone};
+use super::{Badge, Tone, run};
 use crate::status::clock::{self, Clocks};
 use crate::status::placement::{cluster_summary_condition, entries, notes, of_placement};
 use crate::status::view::{self, ConditionView};
@@ -34,7 +36,9 @@ pub enum State {
     Updating,
     /// The rollout has not reached it.
     Waiting,
-    /// An older version is available there.
+    /// It is no longer selected, and still has the objects.
+    Leaving,
+    /// Another version than the target is available there.
     Behind,
     Ready,
 }
@@ -47,6 +51,7 @@ impl State {
             Self::Unknown => Badge(Tone::Unknown, "Unknown"),
             Self::Updating => Badge(Tone::Busy, "Updating"),
             Self::Waiting => Badge(Tone::Waiting, "Waiting"),
+            Self::Leaving => Badge(Tone::Waiting, "To be removed"),
             Self::Behind => Badge(Tone::Waiting, "Behind"),
             Self::Ready => Badge(Tone::Good, "Ready"),
         }
@@ -100,13 +105,32 @@ pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
 
 /// How many clusters the status omits to limit its size.
 pub fn omitted(placement: &Placement) -> usize {
-    placement.status.as_ref().map_or(0, omitted_clusters)
+    let status = placement
+        .status
+        .as_ref()
+        .filter(|_| placement.metadata.deletion_timestamp.is_none());
+    status.map_or(0, omitted_clusters)
+}
+
+/// Whether update runs roll it out.
+pub fn is_external(placement: &Placement) -> bool {
+    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
+}
+
+/// Whether its status may lack clusters for long. With strategy External, a cluster that is no longer selected keeps
+/// its objects until the next run.
+pub fn needs_bindings(placement: &Placement) -> bool {
+    omitted(placement) > 0
+        || placement.metadata.deletion_timestamp.is_some()
+        || is_external(placement)
 }
 
 /// A placement, with entries for the clusters that its status omits.
 pub struct Placed {
     placement: Arc<Placement>,
     restored: Vec<Entry>,
+    leaving: Vec<Entry>,
+    target: Option<u64>,
 }
 
 /// The placement on one cluster.
@@ -131,8 +155,8 @@ pub struct Overview<'a> {
     pub notes: Vec<&'a str>,
     pub policy: String,
     pub strategy: String,
-    /// The newest version that the status mentions.
-    pub latest: Option<u64>,
+    /// The version that all clusters are to get, if that is known.
+    pub target: Option<u64>,
     /// By state, then by name.
     pub clusters: Vec<OnCluster<'a>>,
     /// How many clusters are in each state, including those without an entry.
@@ -193,59 +217,83 @@ fn number(index: Option<&str>) -> Option<u64> {
 }
 
 impl Placed {
-    /// Without bindings, omitted clusters are only counted.
-    pub fn new(placement: Arc<Placement>, bindings: &[Arc<Binding>]) -> Self {
-        let mut restored = Vec::new();
-        if omitted(&placement) > 0 {
-            let named = entries(&placement)
-                .iter()
-                .filter_map(|entry| entry.cluster_name.as_deref());
-            let mut known: HashSet<&str> = named.collect();
-            let is_complete = view::is_complete(&placement);
-            let live = bindings.iter().filter(|binding| {
-                binding.metadata.deletion_timestamp.is_none()
-                    && binding.spec.state != BindingState::Unscheduled
-            });
-            let missing = live.filter(|binding| known.insert(&binding.spec.target_cluster));
-            restored.extend(
-                missing.map(|binding| entry_of(&placement.name_any(), binding, is_complete)),
-            );
-        }
-        Self {
-            placement,
-            restored,
-        }
-    }
-
-    pub fn overview<'a>(&'a self, surroundings: &'a Surroundings) -> Overview<'a> {
-        let placement = &*self.placement;
-        // During a deletion, the entries are from before it.
+    /// Without bindings, omitted clusters are only counted, and those that are no longer selected are unknown.
+    pub fn new(
+        placement: Arc<Placement>,
+        bindings: &[Arc<Binding>],
+        runs: &[Arc<UpdateRun>],
+    ) -> Self {
+        let (name, is_complete) = (placement.name_any(), view::is_complete(&placement));
         let is_deleting = placement.metadata.deletion_timestamp.is_some();
-        let all = entries(placement)
+        let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
+            is_deleting
+                || binding.metadata.deletion_timestamp.is_some()
+                || binding.spec.state == BindingState::Unscheduled
+        });
+        let mut known: HashSet<&str> = listed(&placement)
             .iter()
-            .chain(&self.restored)
-            .filter(|_| !is_deleting);
+            .filter_map(|entry| entry.cluster_name.as_deref())
+            .collect();
+        let has_omissions = omitted(&placement) > 0;
+        let restored = staying
+            .into_iter()
+            .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
+        // A status about an earlier spec does not count, unless the hub says that all is done.
+        let restored = restored
+            .map(|binding| entry_of(&name, binding, is_complete || lag(binding) == 0))
+            .collect();
+        let leaving = leaving.into_iter().filter(|binding| {
+            !binding.spec.resource_snapshot_name.is_empty()
+                && known.insert(&binding.spec.target_cluster)
+        });
+        let leaving = leaving
+            .map(|binding| entry_of(&name, binding, true))
+            .collect();
         let own = placement
             .status
             .as_ref()
             .and_then(|status| number(status.observed_resource_index.as_deref()));
-        let latest = own.or_else(|| {
-            all.clone()
-                .filter_map(|entry| number(entry.observed_resource_index.as_deref()))
-                .max()
+        Self {
+            target: run::target(runs, own),
+            placement,
+            restored,
+            leaving,
+        }
+    }
+
+    /// By state, then by name.
+    fn clusters<'a>(&'a self, surroundings: &'a Surroundings) -> Vec<OnCluster<'a>> {
+        let on = |entry| on_cluster(entry, self.target, surroundings);
+        let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
+            state: State::Leaving,
+            ..on
         });
-        let mut clusters: Vec<_> = all
-            .filter_map(|entry| on_cluster(entry, latest, surroundings))
-            .collect();
-        clusters.sort_by_key(|on| (on.state, on.name));
+        let selected = listed(&self.placement).iter().chain(&self.restored);
+        let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
+        all.sort_by_key(|on| (on.state, on.name));
+        all
+    }
+
+    pub fn overview<'a>(&'a self, surroundings: &'a Surroundings) -> Overview<'a> {
+        let placement = &*self.placement;
+        let clusters = self.clusters(surroundings);
         let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        let unlisted = omitted(placement).saturating_sub(self.restored.len());
-        let rest = match view::is_complete(placement) {
-            true => (State::Ready, latest),
-            false => (State::Unknown, None),
+        let unlisted = match (view::is_complete(placement), placement.status.as_ref()) {
+            (true, Some(status)) => {
+                let version = number(status.observed_resource_index.as_deref());
+                (available(version, self.target), version)
+            }
+            _ => (State::Unknown, None),
         };
-        let rest = std::iter::repeat_n(rest, if is_deleting { 0 } else { unlisted });
-        for (state, version) in clusters.iter().map(|on| (on.state, on.version)).chain(rest) {
+        let unlisted = std::iter::repeat_n(
+            unlisted,
+            omitted(placement).saturating_sub(self.restored.len()),
+        );
+        for (state, version) in clusters
+            .iter()
+            .map(|on| (on.state, on.version))
+            .chain(unlisted)
+        {
             *states.entry(state).or_default() += 1;
             *versions.entry(version).or_default() += 1;
         }
@@ -265,7 +313,7 @@ impl Placed {
             notes: notes(placement, summary),
             policy: format!("{:?}", policy.unwrap_or(PlacementType::PickAll)),
             strategy: format!("{:?}", rollout_type(placement.spec.strategy.as_ref())),
-            latest,
+            target: self.target,
             clusters,
             states,
             versions,
@@ -307,13 +355,30 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
     }
 }
 
-/// An entry from a binding. A status about an earlier spec does not count, unless the hub says that all is done.
-fn entry_of(placement: &str, binding: &Binding, is_complete: bool) -> Entry {
+/// The entries in the status. During a deletion, they are from before it, and don't count.
+fn listed(placement: &Placement) -> &[Entry] {
+    match placement.metadata.deletion_timestamp {
+        Some(_) => &[],
+        None => entries(placement),
+    }
+}
+
+/// The state of a cluster on which this version is available.
+fn available(version: Option<u64>, target: Option<u64>) -> State {
+    match target.is_none() || version == target {
+        true => State::Ready,
+        false => State::Behind,
+    }
+}
+
+/// An entry from a binding, with or without its status.
+fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
     let index = names::master_snapshot_index(placement, &binding.spec.resource_snapshot_name);
     let status = binding
         .status
-        .clone()
-        .filter(|_| is_complete || lag(binding) == 0)
+        .as_ref()
+        .filter(|_| has_status)
+        .cloned()
         .unwrap_or_default();
     Entry {
         cluster_name: Some(binding.spec.target_cluster.clone()),
@@ -329,7 +394,7 @@ fn entry_of(placement: &str, binding: &Binding, is_complete: bool) -> Entry {
 
 fn on_cluster<'a>(
     entry: &'a Entry,
-    latest: Option<u64>,
+    target: Option<u64>,
     surroundings: &'a Surroundings,
 ) -> Option<OnCluster<'a>> {
     let name = entry.cluster_name.as_deref()?;
@@ -338,7 +403,7 @@ fn on_cluster<'a>(
     let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
     let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));
     if summary.is_some_and(|(stage, c)| stage == Stage::RolloutStarted && c.status == "False")
-        && version == latest
+        && version == target
     {
         // In KubeFleet's form, a cluster that waits has the index that it waits for.
         version = None;
@@ -348,11 +413,7 @@ fn on_cluster<'a>(
         _ if version.is_none() => State::Waiting,
         None => State::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
-            if version < latest {
-                State::Behind
-            } else {
-                State::Ready
-            }
+            available(version, target)
         }
         Some((stage, condition)) if has_failed(entry, stage, condition) => State::Failed,
         Some((Stage::RolloutStarted, condition)) if condition.status == "False" => State::Waiting,
@@ -368,173 +429,4 @@ fn on_cluster<'a>(
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::super::testing::{cluster, conditions, entry, object, placement};
-    use super::State::*;
-    use super::*;
-
-    const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
-
-    #[test]
-    fn the_state_and_version_of_a_cluster() {
-        for (index, words, health, expected) in [
-            (
-                "3",
-                "Scheduled Applied Available",
-                "Healthy",
-                (Ready, Some(3)),
-            ),
-            ("3", "Scheduled DiffReported", "Healthy", (Ready, Some(3))),
-            (
-                "2",
-                "Scheduled Applied Available",
-                "Healthy",
-                (Behind, Some(2)),
-            ),
-            (
-                "3",
-                "Scheduled Applied Available",
-                "Healthy=False",
-                (Unreachable, Some(3)),
-            ),
-            ("3", "Scheduled Applied", "Healthy", (Updating, Some(3))),
-            (
-                "3",
-                "Scheduled Applied=Unknown",
-                "Healthy",
-                (Updating, Some(3)),
-            ),
-            (
-                "3",
-                "Applied=False/ApplyInProgress",
-                "Healthy",
-                (Updating, Some(3)),
-            ),
-            (
-                "3",
-                "Applied Available=False/NotAllWorkAreAvailable",
-                "Healthy",
-                (Updating, Some(3)),
-            ),
-            (
-                "3",
-                "Applied Available=False/Timeout",
-                "Healthy",
-                (Failed, Some(3)),
-            ),
-            (
-                "2",
-                "Applied=False/NotAllWorkHaveBeenApplied",
-                "Healthy",
-                (Failed, Some(2)),
-            ),
-            ("3", "Overridden=False", "Healthy", (Failed, Some(3))),
-            (
-                "",
-                "Scheduled RolloutStarted=Unknown",
-                "Healthy",
-                (Waiting, None),
-            ),
-            (
-                "3",
-                "Scheduled RolloutStarted=False",
-                "Healthy",
-                (Waiting, None),
-            ),
-            (
-                "2",
-                "Scheduled RolloutStarted=False",
-                "Healthy",
-                (Waiting, Some(2)),
-            ),
-        ] {
-            let placed = Placed::new(
-                placement("web", "3", "", &[entry("east", index, words)]),
-                &[],
-            );
-            let surroundings = Surroundings::of_clusters(&[cluster("east", &json!({}), health)]);
-            let on = &placed.overview(&surroundings).clusters[0];
-            assert_eq!((on.state, on.version), expected, "{index} {words} {health}");
-        }
-    }
-
-    #[test]
-    fn the_state_of_a_placement() {
-        let done = format!("{SCHEDULED} ClusterResourcePlacementAvailable");
-        for (words, generation, is_deleted, expected) in [
-            (format!("{done} Ready"), 1, false, "Ready"),
-            (done.clone(), 1, false, "Ready"),
-            (format!("{done} Ready"), 2, false, "Reconciling"),
-            (
-                format!("{done} Ready=False Reconciling"),
-                1,
-                false,
-                "Reconciling",
-            ),
-            (
-                format!("{SCHEDULED} Ready=False Stalled"),
-                1,
-                false,
-                "Stalled",
-            ),
-            (String::new(), 1, false, "Reconciling"),
-            (format!("{done} Ready"), 1, true, "Deleting"),
-        ] {
-            let mut changed = Arc::unwrap_or_clone(placement(
-                "web",
-                "1",
-                &words,
-                &[entry("east", "1", "Available")],
-            ));
-            changed.metadata.generation = Some(generation);
-            changed.metadata.deletion_timestamp =
-                is_deleted.then(|| windlass_api::Time(jiff::Timestamp::UNIX_EPOCH));
-            let (placed, surroundings) =
-                (Placed::new(Arc::new(changed), &[]), Surroundings::default());
-            let overview = placed.overview(&surroundings);
-            assert_eq!(overview.state.1, expected, "{words} {generation}");
-            assert_eq!(overview.total(), usize::from(!is_deleted));
-        }
-    }
-
-    #[test]
-    fn clusters_that_the_status_omits_are_counted_too() {
-        let binding = |cluster: &str, generation: i64| {
-            object(json!({
-                "metadata": { "generation": generation }, "status": { "conditions": conditions("Applied Available") },
-                "spec": { "state": "Bound", "resourceSnapshotName": "web-2-snapshot", "targetCluster": cluster,
-                    "schedulingPolicySnapshotName": "", "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "" } },
-            }))
-        };
-        let bindings = [binding("a", 1), binding("b", 1), binding("c", 2)];
-        for (available, bindings, expected) in [
-            (
-                "False",
-                &bindings[..],
-                vec![(Unknown, 1), (Behind, 1), (Ready, 1)],
-            ),
-            ("False", &[], vec![(Unknown, 2), (Ready, 1)]),
-            ("True", &[], vec![(Ready, 3)]),
-        ] {
-            let words = format!("{SCHEDULED} ClusterResourcePlacementAvailable={available}");
-            let mut large = Arc::unwrap_or_clone(placement(
-                "web",
-                "3",
-                &words,
-                &[entry("a", "3", "Available")],
-            ));
-            let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-            scheduled.message += "; 2 cluster(s) omitted to limit the size of the status";
-            let (placed, surroundings) = (
-                Placed::new(Arc::new(large), bindings),
-                Surroundings::default(),
-            );
-            assert_eq!(
-                Vec::from_iter(placed.overview(&surroundings).states),
-                expected
-            );
-        }
-    }
-}
+mod tests;

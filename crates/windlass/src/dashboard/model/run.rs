@@ -12,8 +12,8 @@ use super::{Badge, Tone};
 use crate::dashboard::route::Action;
 use crate::rollback::Rollback;
 use crate::run::act::{self, Step};
-use crate::run::text;
 use crate::run::view::{self, ClusterState, Phase, StageState, TaskState, View};
+use crate::run::{has_ended, is_under_way, text};
 
 pub fn key(view: &View) -> ObjectKey {
     ObjectKey::namespaced(view.namespace.as_deref().unwrap_or_default(), &view.run)
@@ -29,6 +29,30 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     all.retain(|(_, view)| view.run.contains(search) || view.placement.contains(search));
     all.sort_by_key(|(created, view)| (view.ended, Reverse(*created)));
     all.into_iter().map(|(_, view)| view).collect()
+}
+
+/// The version that a placement's clusters are to get. `common` is the index in its status, which an External placement
+/// has only while all clusters agree. The highest version would be wrong during a rollback.
+pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
+    let mut newest_first: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
+    newest_first
+        .sort_by_key(|run| Reverse(run.metadata.creation_timestamp.as_ref().map(|time| time.0)));
+    let active = newest_first
+        .iter()
+        .find(|run| !has_ended(run) && is_under_way(run));
+    let deciding = match active {
+        Some(run) => view::of(run),
+        None if common.is_some() => return common,
+        None => newest_first
+            .into_iter()
+            .map(view::of)
+            .find(|view| view.stage > 0)?,
+    };
+    match deciding.state {
+        // Each cluster returns to the version that it had.
+        Phase::RollingBack | Phase::RolledBack | Phase::RollbackFailed => None,
+        _ => deciding.index?.parse().ok(),
+    }
 }
 
 pub struct Run {
@@ -141,8 +165,8 @@ pub struct Question {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
-    /// Tells the run from an earlier one with the same name.
-    uid: Option<String>,
+    /// What must not change before the user confirms: the run's UID, and the runs that would end.
+    terms: Vec<String>,
 }
 
 impl Question {
@@ -151,7 +175,7 @@ impl Question {
             title: format!("{button} {what}?"),
             effects,
             button,
-            uid: run.metadata.uid.clone(),
+            terms: Vec::from_iter(run.metadata.uid.clone()),
         }
     }
 
@@ -205,13 +229,8 @@ impl Question {
             "The run updates the remaining clusters of {}.",
             run.spec.placement_name
         );
-        let effects = std::iter::once(effect).chain(ended(others)).collect();
-        Self::new(
-            run,
-            resume_word(&view::of(run)),
-            &ObjectKey::of(run).to_string(),
-            effects,
-        )
+        let button = resume_word(&view::of(run));
+        Self::new(run, button, &ObjectKey::of(run).to_string(), vec![effect]).ending(others)
     }
 
     pub fn rollback(run: &UpdateRun, plan: &Rollback) -> Self {
@@ -220,24 +239,23 @@ impl Question {
             "A new run takes the clusters from version {} to version {}, with the stages and approvals of strategy {}.",
             plan.from, plan.to, spec.staged_rollout_strategy_name
         );
-        let effects = std::iter::once(effect).chain(ended(&plan.ends)).collect();
-        Self::new(
-            run,
-            "Roll back",
-            &format!("{} to version {}", spec.placement_name, plan.to),
-            effects,
-        )
+        let what = format!("{} to version {}", spec.placement_name, plan.to);
+        Self::new(run, "Roll back", &what, vec![effect]).ending(&plan.ends)
     }
 
-    /// Identifies the run and the action. The effects may change while the run moves.
+    fn ending(mut self, runs: &[String]) -> Self {
+        self.effects.extend(
+            runs.iter()
+                .map(|run| format!("Run {run} is in progress, and ends.")),
+        );
+        self.terms.extend_from_slice(runs);
+        self
+    }
+
+    /// Identifies the action and its terms. Other effects may change while the run moves.
     pub fn digest(&self) -> String {
-        Digest::of_bytes(format!("{:?} {}", self.uid, self.title).as_bytes()).to_string()
+        Digest::of_bytes(format!("{:?} {}", self.terms, self.title).as_bytes()).to_string()
     }
-}
-
-fn ended(runs: &[String]) -> impl Iterator<Item = String> {
-    runs.iter()
-        .map(|run| format!("Run {run} is in progress, and ends."))
 }
 
 #[cfg(test)]
@@ -289,6 +307,46 @@ mod tests {
     }
 
     #[test]
+    fn the_target_is_the_version_of_the_run_that_decides() {
+        let to = |index: &str, second: i64, words: &str| {
+            let mut run = Arc::unwrap_or_clone(run("Run", words, "Progressing", ""));
+            run.spec.resource_snapshot_index = Some(index.into());
+            run.metadata.creation_timestamp = Some(windlass_api::Time(
+                jiff::Timestamp::from_second(second).unwrap(),
+            ));
+            Arc::new(run)
+        };
+        for (runs, common, expected) in [
+            (vec![], Some(3), Some(3)),
+            (vec![], None, None),
+            (vec![to("2", 1, "Progressing")], Some(1), Some(2)),
+            (
+                vec![to("2", 1, "Succeeded"), to("1", 2, "Progressing")],
+                None,
+                Some(1),
+            ),
+            (
+                vec![to("2", 1, "Progressing"), to("1", 2, "Succeeded")],
+                None,
+                Some(2),
+            ),
+            (
+                vec![to("1", 1, "Succeeded"), to("2", 2, "Succeeded=False")],
+                None,
+                Some(2),
+            ),
+            (vec![to("2", 1, "Succeeded=False")], Some(1), Some(1)),
+            (
+                vec![to("2", 1, "Progressing RolledBack=Unknown")],
+                None,
+                None,
+            ),
+        ] {
+            assert_eq!(target(&runs, common), expected, "{runs:?}");
+        }
+    }
+
+    #[test]
     fn a_long_stage_keeps_the_clusters_that_move() {
         let shown = of(&run("Run", "Progressing", "Progressing", ""), None, 1);
         let stage = &shown.view.stages[0];
@@ -318,5 +376,7 @@ mod tests {
         };
         assert_ne!(digest(&first, "q").unwrap(), digest(&second, "q").unwrap());
         assert_eq!(digest(&first, "other"), None);
+        let resume = |others: &[String]| Question::resume(&first, others).digest();
+        assert_ne!(resume(&[]), resume(&["newer".into()]));
     }
 }
