@@ -70,8 +70,10 @@ impl Browser {
         let mut browser = Self {
             client,
             session: format!("{root}/session"),
-            axe: std::fs::read_to_string(located_by("hack/axe-core", &[]))
-                .expect("axe-core was downloaded"),
+            axe: std::fs::read_to_string(
+                located_by("hack/npm-package", &["axe-core"]).join("axe.min.js"),
+            )
+            .expect("axe-core was downloaded"),
             _driver: driver,
         };
         let options = json!({

@@ -24,7 +24,7 @@ use windlass_hub::caches::scoped::{Scoped, api_in};
 
 use super::delta::hash;
 use super::feed::{BY_PARENT, Feeds, Source, Subscription, Watched};
-use super::model::notice::{Notice, Problem};
+use super::model::notice::{Notice, Problem, cause};
 use super::viewer::{Credentials, Viewer};
 use crate::status::alive;
 
@@ -328,7 +328,7 @@ impl Reader {
         if let Some(error) = failure.filter(|_| !is_reported) {
             notices.push(Notice::Stale(format!(
                 "Watching {resource} failed: {}",
-                error.message()
+                cause(&error)
             )));
         }
         if let Some(first) = cache.unreadable().first() {

@@ -27,7 +27,7 @@ function showTimes(root) {
 // Changes only what differs, so that focus, selection, scrolling and typed text stay.
 function morph(old, next) {
   if (old.isEqualNode(next)) return;
-  if (old.nodeType === Node.TEXT_NODE) return void (old.data = next.data);
+  if (old.nodeType === Node.TEXT_NODE) return old.replaceData(0, old.length, next.data);
   for (const { name } of [...old.attributes]) {
     if (!next.hasAttribute(name) && name !== 'open') old.removeAttribute(name);
   }
@@ -52,7 +52,8 @@ function morphChildren(old, next) {
     else old.insertBefore(match || node, at);
     if (match) morph(match, node);
   }
-  while (at) [at] = [at.nextSibling, at.remove()];
+  while (at?.nextSibling) at.nextSibling.remove();
+  at?.remove();
 }
 
 function show(html) {

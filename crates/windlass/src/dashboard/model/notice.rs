@@ -33,7 +33,7 @@ pub enum Problem {
 impl Problem {
     /// For an error of a list or a watch.
     pub fn of(resource: String, error: &ApiError) -> Self {
-        let message = error.message().to_owned();
+        let message = cause(error);
         match error {
             ApiError::Rejected(_) => Self::Forbidden {
                 resource,
@@ -96,6 +96,11 @@ impl fmt::Display for Problem {
             Self::Outage(text) | Self::Absent(text) | Self::Failed(text) => f.write_str(text),
         }
     }
+}
+
+/// An error's message, without the prefix that each client around another one adds.
+pub fn cause(error: &ApiError) -> String {
+    error.message().replace("ServiceError: ", "")
 }
 
 /// A warning above a page.
