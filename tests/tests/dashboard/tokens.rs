@@ -186,10 +186,12 @@ pub fn a_hundred_users_share_one_watch(bed: &mut Bed) {
         watches().iter().zip(with_one).all(|(now, one)| *now <= one)
     });
 
-    // The pages stay live after other users have left or were deleted.
+    // The pages stay live without the user who came first, and when the token of the last one stops working.
     let _revoked = others.pop();
     drop(first);
     bed.kubectl("delete serviceaccount viewer-0 viewer-99");
+    bed.fleet.control("stop", "hub");
+    bed.fleet.control("start", "hub");
     bed.fleet.apply("hub", &pages::placement("later", ""));
     for page in &mut others {
         page.until("p-later");
