@@ -117,16 +117,7 @@ impl Contents {
         opened
             .selected
             .sort_by_cached_key(|object| order::key(&id_of(object)));
-        let content = Arc::new(Content {
-            placement: placement.clone(),
-            name: master.name.clone(),
-            index,
-            hash: group.hash().unwrap_or_default().to_owned(),
-            hashes,
-            manifests: opened.manifests,
-            selected: opened.selected,
-            problems: opened.problems,
-        });
+        let content = Arc::new(opened.into_content(placement.clone(), (index, group), hashes));
         self.keep(&placement, uid, &content);
         Ok(Some(content))
     }

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_render::manifest::{Manifest, Problem, Source};
 use windlass_render::{
     Cluster, Confinement, Part, RenderError, Rendered, Scope, View, is_confined, render,
 };
+use windlass_status::kubefleet::ResourceHashes;
 
 use crate::content::Content;
 use crate::identifier::identifier_in;
@@ -18,6 +20,7 @@ use crate::overrides::resolved::placement_key;
 use crate::overrides::version::Version;
 use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
+use crate::snapshots::Group;
 
 /// How many faults a message lists.
 const NAMED: usize = 5;
@@ -31,6 +34,28 @@ pub struct Opened {
     pub manifests: Arc<[Arc<Manifest>]>,
     /// Faults of envelopes. If there are any, nothing is placed.
     pub problems: Vec<String>,
+}
+
+impl Opened {
+    /// The content of the group with this index, from which it was opened.
+    #[must_use]
+    pub fn into_content(
+        self,
+        placement: ObjectKey,
+        (index, group): (u64, &Group),
+        hashes: ResourceHashes,
+    ) -> Content {
+        Content {
+            placement,
+            name: group.name().unwrap_or_default(),
+            index,
+            hash: group.hash().unwrap_or_default().to_owned(),
+            hashes,
+            manifests: self.manifests,
+            selected: self.selected,
+            problems: self.problems,
+        }
+    }
 }
 
 /// Where an object of a snapshot comes from.
@@ -223,11 +248,11 @@ mod tests {
             let opened = open(vec![object.clone()], &[], &ApiFilter::default());
             assert!(opened.problems.is_empty(), "{:?}", opened.problems);
             let content = Content {
-                placement: windlass_api::ObjectKey::cluster("web"),
+                placement: ObjectKey::cluster("web"),
                 name: "web-0-snapshot".to_owned(),
                 index: 0,
                 hash: String::new(),
-                hashes: windlass_status::kubefleet::ResourceHashes::of(&[]),
+                hashes: ResourceHashes::of(&[]),
                 manifests: opened.manifests,
                 selected: opened.selected,
                 problems: opened.problems,

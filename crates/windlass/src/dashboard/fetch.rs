@@ -46,16 +46,7 @@ pub async fn content(
     }
     let hashes = hashes_of(&objects);
     let opened = render::open(objects, &[], filter);
-    Ok(Content {
-        placement: placement.clone(),
-        name: group.name().unwrap_or_default(),
-        index,
-        hash: group.hash().unwrap_or_default().to_owned(),
-        hashes,
-        manifests: opened.manifests,
-        selected: opened.selected,
-        problems: opened.problems,
-    })
+    Ok(opened.into_content(placement.clone(), (index, group), hashes))
 }
 
 fn unread(resource: &str, error: kube::Error) -> Problem {

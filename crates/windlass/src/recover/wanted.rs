@@ -158,14 +158,5 @@ pub async fn content(
     }
     let hashes = ResourceHashes::of(&objects);
     let opened = render::open(objects, &origins, filter);
-    Ok(Content {
-        placement,
-        name: master.name,
-        index,
-        hash: group.hash().unwrap_or_default().to_owned(),
-        hashes,
-        manifests: opened.manifests,
-        selected: opened.selected,
-        problems: opened.problems,
-    })
+    Ok(opened.into_content(placement, (index, group), hashes))
 }
