@@ -32,6 +32,8 @@ mod pages;
 mod reader;
 mod route;
 mod server;
+#[cfg(test)]
+mod testing;
 mod viewer;
 
 use std::convert::Infallible;

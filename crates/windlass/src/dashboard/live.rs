@@ -225,3 +225,56 @@ impl OpenPage {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::StreamExt;
+    use serde_json::Value;
+    use windlass_api::{ObjectKey, labels};
+
+    use super::super::route::Tab;
+    use super::super::testing::Account;
+    use super::*;
+
+    fn snapshot(index: u64, greeting: &str) -> (&'static str, Value) {
+        let settings = json!({ "apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": { "name": "settings", "namespace": "web" }, "data": { "greeting": greeting } });
+        let metadata = json!({
+            "name": format!("web-{index}-snapshot"), "resourceVersion": "1",
+            "labels": { labels::PARENT_PLACEMENT: "web", labels::RESOURCE_INDEX: index.to_string() },
+            "annotations": { labels::RESOURCE_HASH: greeting, labels::NUMBER_OF_RESOURCE_SNAPSHOTS: "1" },
+        });
+        let object = json!({ "metadata": metadata, "spec": { "selectedResources": [settings] } });
+        ("clusterresourcesnapshots", object)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_read_is_repeated_without_a_change() {
+        let placement =
+            json!({ "metadata": { "name": "web" }, "spec": { "resourceSelectors": [] } });
+        let account = Arc::new(Account::with(vec![
+            ("clusterresourceplacements", placement),
+            snapshot(0, "hello"),
+            snapshot(1, "goodbye"),
+        ]));
+        account.refuse("web-1-snapshot", 503);
+        let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
+        let events = Painter::new(ApiFilter::default()).follow(route, account.viewer(), None);
+        let mut events = Box::pin(events.unwrap());
+        let mut next = async || {
+            let event = tokio::time::timeout(RETRY * 10, events.next()).await;
+            format!("{:?}", event.ok())
+        };
+        assert!(next().await.contains("No answer from the API server"));
+
+        account.accept();
+        assert!(next().await.contains("goodbye"));
+        let before = account.requests();
+        assert_eq!(next().await, "None");
+        assert_eq!(
+            account.requests(),
+            before,
+            "a complete page is not read again"
+        );
+    }
+}

@@ -32,8 +32,11 @@ use crate::status::alive;
 const CONFIRMED_FOR: Duration = Duration::from_secs(60);
 /// How long a page waits for first lists. After that, it shows that it is loading.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// The pause before a check is repeated that met an outage.
+/// The pause before a failed check is repeated. It doubles with each refusal.
 const RETRY: Duration = Duration::from_secs(2);
+/// How often a refused check is repeated. An API server that has just started refuses all users until it has read its
+/// roles. The repeats end, so that the pages of users with few permissions don't poll.
+const REPEATS: u32 = 6;
 
 /// The reads of one request.
 pub struct Reader {
@@ -48,6 +51,8 @@ struct Check {
     result: Result<Subscription, ApiError>,
     /// The feed's version that the page has last read.
     shown: u64,
+    /// How many checks in a row the API server has refused.
+    refusals: u32,
 }
 
 /// What was read for one version of a page.
@@ -75,8 +80,7 @@ impl Pass {
         }
     }
 
-    fn wake_in(&mut self, pause: Duration) {
-        let at = clock::monotonic() + pause;
+    fn wake_at(&mut self, at: Instant) {
         self.wake_at = Some(self.wake_at.map_or(at, |known| known.min(at)));
     }
 }
@@ -219,8 +223,8 @@ impl Reader {
             self.pass.notices.push(Notice::NoHub(since));
         } else if let Some(overdue) = alive::overdue(&lease) {
             let left = now.duration_until(overdue).unsigned_abs();
-            self.pass
-                .wake_in(left.min(CONFIRMED_FOR) + Duration::from_secs(1));
+            let pause = left.min(CONFIRMED_FOR) + Duration::from_secs(1);
+            self.pass.wake_at(clock::monotonic() + pause);
         }
     }
 
@@ -258,8 +262,8 @@ impl Reader {
                 }
             }
             Err(error) => {
-                if error.is_outage() {
-                    self.pass.wake_in(RETRY);
+                if let Some(at) = check.retry_at() {
+                    self.pass.wake_at(at);
                 }
                 Err(Problem::of(resource, error))
             }
@@ -281,6 +285,12 @@ impl Reader {
             Credentials::Kubeconfig if works => Ok(()),
             _ => list_one(&self.viewer.client, source).await,
         };
+        let refusals = match &answer {
+            Err(error) if !error.is_outage() => {
+                previous.as_ref().map_or(0, |check| check.refusals) + 1
+            }
+            _ => 0,
+        };
         let result = match (answer, previous.and_then(|check| check.result.ok())) {
             (Ok(()), Some(subscription)) => Ok(subscription),
             (Ok(()), None) => Ok(self.feeds.subscribe(source, api, &self.viewer)),
@@ -291,6 +301,7 @@ impl Reader {
                     at: at.checked_sub(CONFIRMED_FOR).unwrap_or(at),
                     result: Ok(subscription),
                     shown: 0,
+                    refusals,
                 };
             }
             (Err(error), _) => Err(error),
@@ -299,6 +310,7 @@ impl Reader {
             at: clock::monotonic(),
             result,
             shown: 0,
+            refusals,
         }
     }
 
@@ -343,13 +355,19 @@ impl Reader {
 
 impl Check {
     fn is_due(&self) -> bool {
-        let age = clock::monotonic().saturating_duration_since(self.at);
+        let now = clock::monotonic();
         match &self.result {
             Ok(subscription) => {
-                age >= CONFIRMED_FOR && *subscription.version.borrow() != self.shown
+                now >= self.at + CONFIRMED_FOR && *subscription.version.borrow() != self.shown
             }
-            Err(error) => error.is_outage() && age >= RETRY / 2,
+            Err(_) => self.retry_at().is_some_and(|at| now >= at),
         }
+    }
+
+    /// When to repeat this check if it has failed.
+    fn retry_at(&self) -> Option<Instant> {
+        let doublings = self.refusals.saturating_sub(1);
+        (self.refusals <= REPEATS).then(|| self.at + RETRY * 2_u32.pow(doublings))
     }
 }
 

@@ -1,56 +1,14 @@
 //! Checks and feeds over virtual time, with an API server that has no objects.
 
-use std::convert::Infallible;
-use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
-
-use http::Response;
-use kube::client::Body;
 use serde_json::json;
 use windlass_api::member::MemberCluster;
 
 use super::super::model::testing::cluster;
+use super::super::testing::Account;
 use super::*;
 
-/// The API server's side of one user.
-#[derive(Default)]
-struct Account {
-    /// The status code of a refusal; 0 if there is none.
-    refusal: AtomicU16,
-    requests: AtomicUsize,
-}
-
-impl Account {
-    fn reader(self: &Arc<Self>, feeds: &Arc<Feeds>) -> Reader {
-        let account = Arc::clone(self);
-        let service = tower::service_fn(move |request: http::Request<Body>| {
-            account.requests.fetch_add(1, Ordering::SeqCst);
-            let refusal = account.refusal.load(Ordering::SeqCst);
-            async move {
-                let (code, body) = match refusal {
-                    0 if request.uri().to_string().contains("watch=true") => {
-                        std::future::pending().await
-                    }
-                    0 => (
-                        200,
-                        json!({ "metadata": { "resourceVersion": "1" }, "items": [] }),
-                    ),
-                    code => (
-                        code,
-                        json!({ "code": code, "message": "this names the user" }),
-                    ),
-                };
-                let body = Body::from(body.to_string().into_bytes());
-                Ok::<_, Infallible>(Response::builder().status(code).body(body).unwrap())
-            }
-        });
-        let viewer = Viewer {
-            client: Client::new(service, "default"),
-            credentials: Credentials::Header,
-            namespace: None,
-            form_token: String::new(),
-        };
-        Reader::new(Arc::clone(feeds), Arc::new(viewer))
-    }
+fn reader(account: &Arc<Account>, feeds: &Arc<Feeds>) -> Reader {
+    Reader::new(Arc::clone(feeds), account.viewer())
 }
 
 /// Adds a cluster as a watch would, and waits until the reader learns of it.
@@ -64,25 +22,21 @@ async fn change(reader: &mut Reader, cache: &Cache<MemberCluster>, name: &str) {
 async fn a_revoked_permission_ends_updates_within_a_minute() {
     for (code, is_signed_out) in [(403, false), (401, true)] {
         let account = Arc::new(Account::default());
-        let mut reader = account.reader(&Feeds::new());
+        let mut reader = reader(&account, &Feeds::new());
         let cache = reader.all::<MemberCluster>().await.unwrap();
         change(&mut reader, &cache, "a").await;
         clock::sleep(TICKS).await;
         assert_eq!(reader.all::<MemberCluster>().await.unwrap().len(), 1);
 
-        account.refusal.store(code, Ordering::SeqCst);
-        let before = account.requests.load(Ordering::SeqCst);
+        account.refuse("", code);
+        let before = account.requests();
         clock::sleep(CONFIRMED_FOR).await;
         reader.begin().await;
         assert!(
             reader.all::<MemberCluster>().await.is_ok(),
             "nothing new is shown"
         );
-        assert_eq!(
-            account.requests.load(Ordering::SeqCst),
-            before,
-            "an idle page sends nothing"
-        );
+        assert_eq!(account.requests(), before, "an idle page sends nothing");
 
         change(&mut reader, &cache, "b").await;
         assert!(reader.all::<MemberCluster>().await.is_err());
@@ -98,8 +52,11 @@ async fn users_share_a_feed_until_it_is_abandoned() {
     let feeds = Feeds::new();
     let requests_of_a_new_user = async || {
         let account = Arc::new(Account::default());
-        account.reader(&feeds).all::<MemberCluster>().await.unwrap();
-        account.requests.load(Ordering::SeqCst)
+        reader(&account, &feeds)
+            .all::<MemberCluster>()
+            .await
+            .unwrap();
+        account.requests()
     };
     assert!(
         requests_of_a_new_user().await >= 2,
@@ -109,10 +66,53 @@ async fn users_share_a_feed_until_it_is_abandoned() {
     assert_eq!(requests_of_a_new_user().await, 1, "only the check");
 
     let stranger = Arc::new(Account::default());
-    stranger.refusal.store(403, Ordering::SeqCst);
-    let refused = stranger.reader(&feeds).all::<MemberCluster>().await;
+    stranger.refuse("", 403);
+    let refused = reader(&stranger, &feeds).all::<MemberCluster>().await;
     assert!(matches!(refused, Err(Problem::Forbidden { .. })));
 
     clock::sleep(Duration::from_secs(121)).await;
     assert!(requests_of_a_new_user().await >= 2, "a new feed");
+}
+
+/// Reads as an open page does, until it shows clusters or this much time has passed.
+async fn follow(reader: &mut Reader, limit: Duration) -> Option<Cache<MemberCluster>> {
+    let page = async {
+        loop {
+            reader.begin().await;
+            match reader.all::<MemberCluster>().await {
+                Ok(cache) => return cache,
+                Err(_) => reader.changed().await,
+            }
+        }
+    };
+    tokio::time::timeout(limit, page).await.ok()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_page_survives_the_refusals_of_a_starting_server() {
+    for (code, seconds) in [(403, 1), (403, 100), (404, 5), (503, 600)] {
+        let account = Arc::new(Account::default());
+        let mut reader = reader(&account, &Feeds::new());
+        let cache = follow(&mut reader, TICKS).await.unwrap();
+        clock::sleep(CONFIRMED_FOR).await;
+
+        account.refuse("", code);
+        change(&mut reader, &cache, "a").await;
+        clock::sleep(TICKS).await;
+        let refused = follow(&mut reader, Duration::from_secs(seconds)).await;
+        assert!(refused.is_none(), "{code}");
+
+        account.accept();
+        let shown = follow(&mut reader, Duration::from_secs(seconds) + RETRY).await;
+        assert!(shown.is_some(), "{code} for {seconds} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_page_without_permission_stops_asking() {
+    let account = Arc::new(Account::default());
+    account.refuse("", 403);
+    let mut reader = reader(&account, &Feeds::new());
+    assert!(follow(&mut reader, Duration::from_hours(1)).await.is_none());
+    assert_eq!(account.requests(), 14, "7 for the lease, 7 for clusters");
 }
