@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::iter::once;
 
 use jiff::Timestamp;
+use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
@@ -253,14 +254,20 @@ fn available(placement: &Placement) -> String {
     format!("{available}/{selected}")
 }
 
-/// How many clusters have everything available, and how many are selected.
+/// How many clusters have everything available, and how many are selected. The clusters that a large status omits are
+/// known to be available only if the whole placement is.
 pub fn counts(placement: &Placement) -> (usize, usize) {
     let selected = selected(placement);
     let holds = |entry: &&&PerClusterPlacementStatus| {
         let mut conditions = entry.conditions.iter().flatten();
         conditions.any(|c| c.type_ == Stage::Available.as_str() && c.status == "True")
     };
-    (selected.iter().filter(holds).count(), selected.len())
+    let omitted = placement.status.as_ref().map_or(0, omitted_clusters);
+    let everywhere = Stage::Available.placement_type(Scope::of(placement));
+    let is_everywhere =
+        of_placement(placement).is_some_and(|c| c.type_ == everywhere && c.status == "True");
+    let available = selected.iter().filter(holds).count() + if is_everywhere { omitted } else { 0 };
+    (available, selected.len() + omitted)
 }
 
 /// The clusters that are selected.
@@ -382,6 +389,21 @@ new         -       0/0         Pending                -                      -
             of_placements(&[], Output::Table, now()),
             "there are no placements\n"
         );
+    }
+
+    #[test]
+    fn clusters_that_the_status_omits_are_counted() {
+        let omits = "found 5; 4 cluster(s) omitted to limit the size of the status";
+        for (available, expected) in [("True", (5, 5)), ("False", (1, 5))] {
+            let status = json!({
+                "conditions": [
+                    condition("ClusterResourcePlacementScheduled", "True", "", omits),
+                    condition("ClusterResourcePlacementAvailable", available, "", ""),
+                ],
+                "placementStatuses": [{ "clusterName": "west", "conditions": [condition("Available", "True", "", "")] }],
+            });
+            assert_eq!(counts(&placement("web", &status)), expected);
+        }
     }
 
     #[test]

@@ -84,14 +84,13 @@ async fn until_complete(
 fn progress(placement: &Placement) -> String {
     let (available, total) = counts(placement);
     let latest = index(placement);
-    let on = selected(placement)
-        .into_iter()
-        .filter(|entry| entry.observed_resource_index == latest)
-        .count();
-    let rest = if is_complete(placement) {
-        "complete".to_owned()
+    let (on, rest) = if is_complete(placement) {
+        // This includes the clusters that a large status omits.
+        (total, "complete".to_owned())
     } else {
-        first_problem(placement)
+        let listed = selected(placement).into_iter();
+        let on = listed.filter(|entry| entry.observed_resource_index == latest);
+        (on.count(), first_problem(placement))
     };
     format!(
         "{} {on}/{total} clusters on index {}; available {available}/{total}; {rest}",
