@@ -38,7 +38,7 @@ use tokio::task::JoinHandle;
 
 use crate::clock;
 use crate::error::ApiError;
-use crate::signal::Flag;
+use crate::signal::{Flag, Signal};
 pub use set::CacheSet;
 pub use store::version;
 use store::{ListOutcome, Listed, Source, Store};
@@ -126,7 +126,7 @@ struct Inner<K> {
     synced: Flag,
     reports_list: AtomicBool,
     failure: Mutex<Option<ApiError>>,
-    failing: Flag,
+    failure_changes: Signal,
     task: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -181,7 +181,7 @@ where
                 synced: Flag::default(),
                 reports_list: AtomicBool::default(),
                 failure: Mutex::new(None),
-                failing: Flag::default(),
+                failure_changes: Signal::default(),
                 task: Mutex::new(None),
             }),
         }
@@ -265,7 +265,10 @@ where
 
     /// Waits until the watch fails, or until it works.
     pub async fn wait_failing(&self, is_failing: bool) {
-        self.inner.failing.wait_for(is_failing).await;
+        let mut waiter = self.inner.failure_changes.waiter();
+        while self.failure().is_some() != is_failing {
+            waiter.changed().await;
+        }
     }
 
     /// The message of [`Self::failure`].
@@ -352,13 +355,16 @@ where
 
     fn failed(&self, error: ApiError) {
         tracing::debug!(cache = self.inner.name, %error, "the watch has failed; will retry");
-        *self.inner.failure.lock() = Some(error);
-        self.inner.failing.set(true);
+        self.set_failure(Some(error));
     }
 
     fn works(&self) {
-        *self.inner.failure.lock() = None;
-        self.inner.failing.set(false);
+        self.set_failure(None);
+    }
+
+    fn set_failure(&self, error: Option<ApiError>) {
+        *self.inner.failure.lock() = error;
+        self.inner.failure_changes.notify();
     }
 
     fn has(&self, key: &ObjectKey, object: &K) -> bool {
