@@ -3,6 +3,7 @@
 
 mod apply;
 mod remove;
+mod replacement;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
