@@ -15,6 +15,9 @@ import (
 // nodeProcess is the name of the process that contains containerd, the kubelet and all Pods.
 const nodeProcess = "node"
 
+// nodeStartLimit includes the import of all images, which takes more than a minute on a busy machine.
+const nodeStartLimit = 5 * time.Minute
+
 //go:embed node.sh
 var nodeScript []byte
 

@@ -191,7 +191,11 @@ func (f *fleet) startWithPorts(ctx context.Context, name string, ports int,
 
 // waitReady waits until a program that was just started serves, or has ended.
 func (p *process) waitReady(ctx context.Context, ready func(context.Context) error) error {
-	err := waitUntil(ctx, startLimit, func(ctx context.Context) error {
+	limit := startLimit
+	if p.Name == nodeProcess {
+		limit = nodeStartLimit
+	}
+	err := waitUntil(ctx, limit, func(ctx context.Context) error {
 		if !p.alive() {
 			return p.ended()
 		}
