@@ -257,7 +257,7 @@ impl Bed {
                 "not within {LIMIT:?}: {what}\n{:?}",
                 self.history(name)
             );
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            pause(deadline).await;
         }
     }
 
@@ -324,7 +324,7 @@ impl Bed {
                 "not within {LIMIT:?}: {what}\n{:?}\n{status:#}",
                 self.history(&at.3)
             );
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            pause(deadline).await;
         }
     }
 
@@ -389,6 +389,14 @@ impl Bed {
         };
         all.into_iter().filter(about).collect()
     }
+}
+
+/// The pause before another look grows with the wait. Dozens of cases wait at once, and on a busy machine, their
+/// requests would otherwise leave little time for the controller's.
+async fn pause(deadline: Instant) {
+    let waited = LIMIT.saturating_sub(deadline.saturating_duration_since(Instant::now()));
+    let pause = (waited / 4).clamp(Duration::from_millis(50), Duration::from_secs(1));
+    tokio::time::sleep(pause).await;
 }
 
 pub async fn a_client(kubeconfig: &Kubeconfig, registry: &Registry) -> Client {
