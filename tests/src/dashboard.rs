@@ -133,6 +133,8 @@ impl Updates {
 pub struct Dashboard {
     /// A client for it.
     pub http: Http,
+    /// The address that it has printed.
+    pub url: String,
     /// It is killed when this is dropped.
     pub process: Background,
 }
@@ -164,6 +166,11 @@ impl Dashboard {
             .and_then(|(_, rest)| rest.split('/').next()?.parse().ok());
         Self {
             http: Http::at(port.unwrap_or_else(|| panic!("no address in {line:?}"))),
+            url: line
+                .split_whitespace()
+                .find(|word| word.starts_with("http://"))
+                .unwrap_or_default()
+                .to_owned(),
             process,
         }
     }

@@ -11,7 +11,7 @@
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{Reason, SCHEDULED, Stage, Status};
+use windlass_api::conditions::{AWAITS_CHANGE, Reason, SCHEDULED, Stage, Status};
 use windlass_api::placement::{PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -99,6 +99,13 @@ pub fn selected<'a>(
         None => builder.unknown(Stage::RolloutStarted, Gap::Unbound),
         Some(_) if latest.is_some() && target == Target::Waiting => builder.not_started(),
         Some(found) => builder.copy(found, view.mode.chain()),
+    }
+    let has_latest = |found: &BindingView<'_>| {
+        let snapshot = &found.binding.spec.resource_snapshot_name;
+        view.latest.is_some_and(|latest| latest.name == snapshot)
+    };
+    if binding.is_some_and(|found| found.held_back && has_latest(found)) {
+        builder.awaits_change();
     }
     builder.entry.conditions = Some(builder.conditions);
     let snapshot = binding
@@ -192,6 +199,16 @@ impl Builder<'_> {
         };
         self.conditions.push(new.build(self.previous, self.now));
         self.statuses[stage as usize] = Some(status);
+    }
+
+    fn awaits_change(&mut self) {
+        let is_started = |condition: &&mut Condition| {
+            condition.type_ == Stage::RolloutStarted.as_str()
+                && conditions::status(condition) == Status::True
+        };
+        if let Some(started) = self.conditions.iter_mut().find(is_started) {
+            started.message += AWAITS_CHANGE;
+        }
     }
 
     fn unknown(&mut self, stage: Stage, gap: Gap) {

@@ -524,6 +524,14 @@ fn held_back_on_the_latest_snapshot() {
         &["a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T"],
     );
     assert_eq!(result.clusters.changing, 1);
+    let entries = result.status.placement_statuses.unwrap();
+    let started = &entries[0].conditions.as_ref().unwrap()[1];
+    assert!(
+        started
+            .message
+            .ends_with(windlass_api::conditions::AWAITS_CHANGE),
+        "{started:?}"
+    );
 }
 
 /// Without a snapshot, nothing is known about the latest one.

@@ -116,6 +116,11 @@ impl Stage {
     }
 }
 
+/// Extension: ends the message of a cluster's RolloutStarted if the cluster has the latest snapshot, but waits for
+/// changed overrides or a changed apply strategy. Its index does not show that.
+pub const AWAITS_CHANGE: &str =
+    "; a change of overrides or of the apply strategy waits for its turn";
+
 /// Condition type `Scheduled` of a cluster's entry and of a policy snapshot.
 pub const SCHEDULED: &str = "Scheduled";
 /// Condition type of a ClusterResourcePlacement: its status was copied into the selected namespace.

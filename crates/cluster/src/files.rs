@@ -49,9 +49,17 @@ fn text(bytes: Vec<u8>) -> Result<String, String> {
 /// # Errors
 /// The position that is neither YAML nor JSON.
 pub fn values(text: &str) -> Result<Vec<Value>, String> {
+    values_within(text, yaml::LARGEST)
+}
+
+/// As [`values`], if YAML takes at most about `largest` bytes after its aliases are expanded.
+///
+/// # Errors
+/// The position that is neither YAML nor JSON, or at which the values become too large.
+pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
     let read = match text.trim_start().starts_with('{') {
         true => json(text).map_err(|error| error.to_string())?,
-        false => yaml(text)?,
+        false => yaml(text, largest)?,
     };
     let values = read.into_iter().flat_map(items);
     Ok(values.filter(|value| !value.is_null()).collect())
@@ -63,8 +71,8 @@ fn json(text: &str) -> Result<Vec<Value>, serde_json::Error> {
         .collect()
 }
 
-fn yaml(text: &str) -> Result<Vec<Value>, String> {
-    let left = Cell::new(yaml::LARGEST);
+fn yaml(text: &str, largest: usize) -> Result<Vec<Value>, String> {
+    let left = Cell::new(largest);
     let mut all = Vec::new();
     for document in documents(text) {
         all.extend(yaml::read(document, &left).map_err(|error| {

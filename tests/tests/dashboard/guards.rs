@@ -34,6 +34,13 @@ pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
 
     let large = format!("{token}&manifest={}", "x".repeat(256 * 1024));
     assert_eq!(http.post("/preview", &[own], &large).0, 413);
+    let aliases = format!(
+        "{token}&manifest=[%26a+{}{}]",
+        "x".repeat(50_000),
+        ",*a".repeat(100)
+    );
+    let (_, page) = http.post("/preview", &[own], &aliases);
+    assert!(page.contains("too large after its aliases"), "{page:.2000}");
     assert_eq!(
         http.get(&format!("/?search={}", "x".repeat(5000)), &[]).0,
         414

@@ -44,6 +44,10 @@ fn the_dashboard_shows_a_real_fleet() {
         ),
         ("rollout", pages::a_rollout_moves),
         ("failure", pages::a_failure_has_the_clusters_own_words),
+        (
+            "override",
+            pages::an_override_rolls_out_without_a_new_version,
+        ),
         ("versions", pages::versions_are_compared_without_secrets),
         ("drift", pages::an_object_is_compared_with_its_cluster),
         ("scheduling", pages::decisions_and_events_are_listed),

@@ -151,6 +151,27 @@ pub fn a_failure_has_the_clusters_own_words(bed: &mut Bed) {
     browser.shows("#p-shop", "Ready v3 v3");
 }
 
+pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
+    let patch = json!({ "op": "replace", "path": "/data/greeting", "value": "bad" });
+    let rule =
+        json!({ "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] });
+    let rude = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceOverride",
+        "metadata": { "name": "rude", "namespace": "shop" },
+        "spec": { "placement": { "name": "shop" }, "policy": { "overrideRules": [rule] },
+            "resourceSelectors": [{ "group": "", "version": "v1", "kind": "ConfigMap", "name": "settings" }] } });
+    let browser = bed.open("/placements");
+    bed.fleet.apply("hub", &rude.to_string());
+    browser.shows("#p-shop", "1 ready 1 behind 1 failed v3 on 3");
+    let object = "object?kind=ConfigMap&in=shop&name=settings";
+    bed.open(&format!("/placements/shop/clusters/member-2/{object}"))
+        .shows("#difference", "- greeting: hi + greeting: bad");
+    bed.open(&format!("/placements/shop/clusters/member-3/{object}"))
+        .shows("#difference", "matches");
+    bed.kubectl("delete resourceoverride rude -n shop");
+    bed.open("/placements")
+        .shows("#p-shop", "Ready 3 ready v3 on 3");
+}
+
 pub fn versions_are_compared_without_secrets(bed: &mut Bed) {
     let browser = bed.open("/placements/shop/versions");
     bed.kubectl(r#"patch secret login -n shop -p {"stringData":{"password":"hunter-2"}}"#);

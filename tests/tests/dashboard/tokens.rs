@@ -40,7 +40,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
         &std::fs::read_to_string(root().join("docs/examples/dashboard-rights.yaml")).unwrap(),
     );
     let (browser, token) = (&bed.browser, account(bed, "default", "ann"));
-    assert_eq!(bed.served.get("/stream?page=/", &[]).0, 401);
+    bed.served.follow("/", &[]).until("signed-out");
     bed.served
         .follow("/", &[("authorization", "Bearer wrong")])
         .until("signed-out");
@@ -143,6 +143,23 @@ pub fn a_tenant_sees_one_namespace(bed: &mut Bed) {
         page.contains("of-cache") && !page.contains("of-shop"),
         "{page}"
     );
+
+    // Flags choose the context and the first page.
+    let context = format!(
+        "--context={}",
+        config["current-context"].take().as_str().unwrap()
+    );
+    config["current-context"] = json!("another");
+    std::fs::write(&kubeconfig, config.to_string()).unwrap();
+    let flags = ["--port=0", "--no-browser", "--namespace=cache", &context];
+    let chosen = Dashboard::start(&kubeconfig, &flags, Path::new(""));
+    assert!(
+        chosen.url.ends_with("/placements?namespace=cache"),
+        "{}",
+        chosen.url
+    );
+    let (_, page) = chosen.http.get("/placements?namespace=cache", &[]);
+    assert!(page.contains("of-cache"), "{page}");
 }
 
 pub fn a_hundred_users_share_one_watch(bed: &mut Bed) {

@@ -171,7 +171,11 @@ impl Delivery {
         let compared = comparison.one(name.clone(), target).await;
         Ok(match compared.error {
             Some(why) => Answer::Failed(from_status(why)),
-            None => Answer::Complete(compared),
+            // The cluster may have refused to show this object.
+            None => Answer::Complete(Compared {
+                reported: from_status(String::new()).reported,
+                ..compared
+            }),
         })
     }
 }
@@ -193,6 +197,8 @@ pub async fn plan(
 ) -> Result<plan::View, Problem> {
     /// The YAML parser's time is the length of the text times its depth, and each level needs a bracket.
     const MOST_BRACKETS: usize = 1000;
+    /// The size of a manifest in memory, after its aliases are expanded.
+    const LARGEST: usize = 4 * 1024 * 1024;
     // Every plan needs this permission, and users without it should not make the process parse anything.
     let clusters = Api::<MemberCluster>::all(client.clone());
     let allowed = clusters
@@ -206,7 +212,7 @@ pub async fn plan(
             "it has more than {MOST_BRACKETS} brackets; paste only the placement"
         )));
     }
-    let parse = move || files::values(&text).and_then(proposal::the_placement);
+    let parse = move || files::values_within(&text, LARGEST).and_then(proposal::the_placement);
     let parsed = clock::spawn_blocking("dashboard manifest", parse)
         .await
         .map_err(|_| Problem::bug())?;

@@ -1,5 +1,6 @@
 //! Answers HTTP requests.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use windlass_hub::ApiFilter;
 use super::guard::{self, Refusal};
 use super::html::layout::{ASSETS, Frame, User};
 use super::html::{self, Content};
-use super::live::Painter;
+use super::live::{Painter, signed_out};
 use super::model::notice::Problem;
 use super::route::{Action, Fields, Page, Route};
 use super::viewer::{Access, Credentials, TOKEN_COOKIE, Viewer};
@@ -243,10 +244,11 @@ async fn stream(
 ) -> Result<Response, StatusCode> {
     let query = Fields::parse(uri.query().unwrap_or_default().as_bytes());
     let route = Route::parse(query.get("page")).ok_or(StatusCode::NOT_FOUND)?;
-    let viewer = app
-        .access
-        .viewer(&headers)
-        .ok_or(StatusCode::UNAUTHORIZED)?;
+    let Some(viewer) = app.access.viewer(&headers) else {
+        // The user has signed out in another tab. A script can't read a stream's status code.
+        let event = Ok::<_, Infallible>(signed_out());
+        return Ok(Sse::new(futures::stream::iter([event])).into_response());
+    };
     let events = app
         .painter
         .follow(route, viewer, query.get("version").parse().ok());

@@ -11,7 +11,7 @@ use futures::{FutureExt, Stream, stream};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
-use windlass_cluster::clock;
+use windlass_cluster::clock::{self, Instant};
 use windlass_hub::ApiFilter;
 
 use super::delta::{Sent, hash};
@@ -32,9 +32,11 @@ const STREAMS: usize = 500;
 /// The longest pause after an expensive page, before its next version.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// The pause before a page is drawn again after a request for it has failed.
+/// The pause before a page is drawn again after a request for it has failed. It doubles with each failure.
 const RETRY: Duration = Duration::from_secs(3);
-/// The version of such a page.
+/// How often that is repeated. The dashboard may never reach a cluster, for example from a laptop.
+const REPEATS: u32 = 5;
+/// The version that a browser gets with such a page, so that its stream draws it again.
 const OUTDATED: u64 = 0;
 
 type Drawing = Arc<OnceCell<Content>>;
@@ -90,12 +92,14 @@ impl Painter {
             version: version.unwrap_or(OUTDATED),
             sent: Sent::default(),
             pause: None,
+            failures: 0,
+            retry_at: None,
         };
         Some(stream::unfold(Some(page), |page| async {
             let mut page = page?;
             Some(match page.next().await {
                 Some(event) => (Ok(event), Some(page)),
-                None => (Ok(Event::default().event("signed-out").data("{}")), None),
+                None => (Ok(signed_out()), None),
             })
         }))
     }
@@ -176,6 +180,11 @@ impl Painter {
     }
 }
 
+/// Makes the browser load the page again, which then asks for a token.
+pub fn signed_out() -> Event {
+    Event::default().event("signed-out").data("{}")
+}
+
 struct OpenPage {
     painter: Arc<Painter>,
     route: Route,
@@ -184,6 +193,9 @@ struct OpenPage {
     sent: Sent,
     /// Before the next version; none before the first one.
     pause: Option<Duration>,
+    /// How many attempts in a row to draw this version have failed.
+    failures: u32,
+    retry_at: Option<Instant>,
     _place: OwnedSemaphorePermit,
 }
 
@@ -194,45 +206,66 @@ impl OpenPage {
             let is_first = self.pause.is_none();
             if let Some(pause) = self.pause.replace(Duration::ZERO) {
                 clock::sleep(pause).await;
-                if self.version != OUTDATED {
-                    self.reader.changed().await;
-                }
+                self.wait().await;
             }
             let read = self.painter.read(&self.route, &mut self.reader).await;
             if self.reader.is_signed_out() {
                 return None;
             }
             let mut message = json!({});
-            if self.version != read.version {
-                let began = clock::monotonic();
-                let content;
-                (content, self.version) = self.painter.draw(&self.route, read, &self.reader).await;
-                // The more work pages are, the less often they are drawn.
-                let took = clock::monotonic().saturating_duration_since(began);
-                self.pause = Some(if self.version == OUTDATED {
-                    RETRY
-                } else {
-                    took.min(LONGEST_PAUSE)
-                });
+            let is_due = self.retry_at.is_some_and(|at| at <= clock::monotonic());
+            if is_due || self.version != read.version {
+                let content = self.draw(read).await;
                 if let Some(steps) = self.sent.update(&content.body.0) {
                     message = json!({ "title": content.full_title(), "steps": steps });
                 }
             }
             if is_first || message.get("steps").is_some() {
-                message["version"] = json!(self.version.to_string());
+                let version = if self.failures == 0 {
+                    self.version
+                } else {
+                    OUTDATED
+                };
+                message["version"] = json!(version.to_string());
                 return Some(Event::default().data(message.to_string()));
             }
         }
+    }
+
+    async fn wait(&mut self) {
+        match self.retry_at {
+            Some(at) => drop(tokio::time::timeout_at(at, self.reader.changed()).await),
+            None => self.reader.changed().await,
+        }
+    }
+
+    async fn draw(&mut self, read: Read) -> Content {
+        let (began, version) = (clock::monotonic(), read.version);
+        let (content, _) = self.painter.draw(&self.route, read, &self.reader).await;
+        let now = clock::monotonic();
+        // The more work pages are, the less often they are drawn.
+        self.pause = Some(now.saturating_duration_since(began).min(LONGEST_PAUSE));
+        self.failures = match content.lifetime {
+            Lifetime::UntilChanged => 0,
+            Lifetime::UntilRetried if version == self.version => self.failures + 1,
+            Lifetime::UntilRetried => 1,
+        };
+        self.version = version;
+        let repeats = (1..=REPEATS).contains(&self.failures);
+        self.retry_at = repeats.then(|| now + RETRY * 2_u32.pow(self.failures - 1));
+        content
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fmt::Debug;
+
     use futures::StreamExt;
     use serde_json::Value;
     use windlass_api::{ObjectKey, labels};
 
-    use super::super::route::Tab;
+    use super::super::route::{Page, Tab};
     use super::super::testing::Account;
     use super::*;
 
@@ -248,33 +281,71 @@ mod tests {
         ("clusterresourcesnapshots", object)
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_failed_read_is_repeated_without_a_change() {
+    fn account() -> Arc<Account> {
         let placement =
             json!({ "metadata": { "name": "web" }, "spec": { "resourceSelectors": [] } });
-        let account = Arc::new(Account::with(vec![
+        Arc::new(Account::with(vec![
             ("clusterresourceplacements", placement),
             snapshot(0, "hello"),
             snapshot(1, "goodbye"),
-        ]));
+        ]))
+    }
+
+    /// An open diff whose first read has failed.
+    async fn failed_diff(account: &Arc<Account>) -> impl Stream<Item: Debug> + Unpin + use<> {
         account.refuse("web-1-snapshot", 503);
         let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
         let events = Painter::new(ApiFilter::default()).follow(route, account.viewer(), None);
         let mut events = Box::pin(events.unwrap());
-        let mut next = async || {
-            let event = tokio::time::timeout(RETRY * 10, events.next()).await;
-            format!("{:?}", event.ok())
-        };
-        assert!(next().await.contains("No answer from the API server"));
+        assert!(
+            next(&mut events)
+                .await
+                .contains("No answer from the API server")
+        );
+        events
+    }
 
+    /// The next event within two minutes.
+    async fn next(events: &mut (impl Stream<Item: Debug> + Unpin)) -> String {
+        let event = tokio::time::timeout(Duration::from_secs(120), events.next()).await;
+        format!("{:?}", event.ok())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_read_is_repeated_without_a_change() {
+        let account = account();
+        let mut events = failed_diff(&account).await;
         account.accept();
-        assert!(next().await.contains("goodbye"));
+        assert!(next(&mut events).await.contains("goodbye"));
         let before = account.requests();
-        assert_eq!(next().await, "None");
+        assert_eq!(next(&mut events).await, "None");
         assert_eq!(
             account.requests(),
             before,
             "a complete page is not read again"
         );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_that_keeps_failing_is_given_up() {
+        let account = account();
+        let mut events = failed_diff(&account).await;
+        let mut requests = Vec::new();
+        for _ in 0..2 {
+            let before = account.requests();
+            assert_eq!(next(&mut events).await, "None");
+            requests.push(account.requests() - before);
+        }
+        assert_eq!(requests, [10, 0], "five times both snapshots, then nothing");
+    }
+
+    #[tokio::test]
+    async fn open_pages_are_limited() {
+        let (painter, viewer) = (Painter::new(ApiFilter::default()), account().viewer());
+        let open = || painter.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
+        let mut pages: Vec<_> = (0..=STREAMS).filter_map(|_| open()).collect();
+        assert_eq!(pages.len(), STREAMS);
+        pages.pop();
+        assert!(open().is_some());
     }
 }

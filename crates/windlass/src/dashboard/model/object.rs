@@ -12,7 +12,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_member::diff::between;
 use windlass_plan::identifier::id_of;
-use windlass_render::differences::redact;
+use windlass_render::differences::{REDACTED, redact};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::is_true;
 use windlass_status::freshness::lag;
@@ -192,9 +192,10 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
                 .filter(|(other, _)| other.any_version() == id.any_version());
             let mut fields: Vec<PatchDetail> = own.flat_map(|(_, fields)| fields).collect();
             // Another agent may have written the status.
-            fields
-                .iter_mut()
-                .for_each(|field| redact(&id.group, &id.kind, field));
+            for field in &mut fields {
+                redact(&id.group, &id.kind, field);
+                redact_inner_secret(&manifest.object, field);
+            }
             Actual::Reported(fields)
         }
     };
@@ -212,12 +213,63 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
     }
 }
 
+/// Hides the values of a difference that is inside an embedded Secret, or contains one.
+fn redact_inner_secret(object: &Value, field: &mut PatchDetail) {
+    let parents = field.path.match_indices('/').skip(1);
+    let is_inside = parents
+        .filter_map(|(end, _)| object.pointer(field.path.get(..end)?))
+        .any(|parent| parent["kind"] == "Secret" && parent["apiVersion"] == "v1");
+    for value in field
+        .value_in_hub
+        .iter_mut()
+        .chain(&mut field.value_in_member)
+    {
+        // Windlass writes a map as JSON, and KubeFleet's agent as Go prints it.
+        if is_inside || value.contains(r#""kind":"Secret""#) || value.contains("kind:Secret") {
+            REDACTED.clone_into(value);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
     use windlass_member::preview::ObjectPreview;
 
     use super::*;
+
+    #[test]
+    fn a_reported_difference_shows_no_embedded_secret() {
+        let secret = json!({ "apiVersion": "v1", "kind": "Secret", "data": { "key": "hunter2" } });
+        let manifest = Arc::new(Manifest::of_snapshot(
+            json!({ "apiVersion": "example.com/v1", "kind": "Wrapper",
+            "metadata": { "name": "w" }, "spec": { "all": [secret], "size": 1 } }),
+        ));
+        for (path, value, expected) in [
+            ("/spec/all/0/data/key", "hunter3", REDACTED),
+            ("/spec/all/1", &secret.to_string(), REDACTED),
+            (
+                "/spec/all",
+                "[map[data:map[key:hunter3] kind:Secret]]",
+                REDACTED,
+            ),
+            ("/spec/size", "2", "2"),
+        ] {
+            let field = |value: &str| PatchDetail {
+                path: path.into(),
+                value_in_member: Some(value.into()),
+                value_in_hub: None,
+            };
+            let compared = Compared {
+                cluster: "east".into(),
+                objects: Vec::new(),
+                reported: vec![(manifest.id.clone(), vec![field(value)])],
+                error: None,
+            };
+            let object = one(&manifest, &Binding::default(), compared);
+            assert_eq!(object.actual, Actual::Reported(vec![field(expected)]));
+        }
+    }
 
     #[test]
     fn no_side_of_a_secret_shows_a_value() {

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_api::binding::BindingState;
-use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::conditions::{AWAITS_CHANGE, ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
@@ -38,7 +38,7 @@ pub enum State {
     Waiting,
     /// It is no longer selected, and still has the objects.
     Leaving,
-    /// Another version than the target is available there.
+    /// Another version than the target is available there, or the target with earlier overrides.
     Behind,
     Ready,
 }
@@ -117,12 +117,10 @@ pub fn is_external(placement: &Placement) -> bool {
     rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
 }
 
-/// Whether its status may lack clusters for long. With strategy External, a cluster that is no longer selected keeps
-/// its objects until the next run.
+/// Whether its status may lack clusters for long. A cluster that is no longer selected keeps its objects until others
+/// are available, or with strategy External, until the next run.
 pub fn needs_bindings(placement: &Placement) -> bool {
-    omitted(placement) > 0
-        || placement.metadata.deletion_timestamp.is_some()
-        || is_external(placement)
+    omitted(placement) > 0 || !view::is_complete(placement) || is_external(placement)
 }
 
 /// A placement, with entries for the clusters that its status omits.
@@ -212,6 +210,11 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
+fn awaits_change(entry: &Entry) -> bool {
+    condition(entry, Stage::RolloutStarted)
+        .is_some_and(|started| started.message.ends_with(AWAITS_CHANGE))
+}
+
 fn number(index: Option<&str>) -> Option<u64> {
     index?.parse().ok()
 }
@@ -239,8 +242,11 @@ impl Placed {
             .into_iter()
             .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
         // A status about an earlier spec does not count, unless the hub says that all is done.
+        // A binding does not say whether it waits for changed overrides.
+        let may_wait = listed(&placement).iter().any(awaits_change);
+        let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
         let restored = restored
-            .map(|binding| entry_of(&name, binding, is_complete || lag(binding) == 0))
+            .map(|binding| entry_of(&name, binding, has_status(binding)))
             .collect();
         let leaving = leaving.into_iter().filter(|binding| {
             !binding.spec.resource_snapshot_name.is_empty()
@@ -413,7 +419,10 @@ fn on_cluster<'a>(
         _ if version.is_none() => State::Waiting,
         None => State::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
-            available(version, target)
+            match awaits_change(entry) {
+                true => State::Behind,
+                false => available(version, target),
+            }
         }
         Some((stage, condition)) if has_failed(entry, stage, condition) => State::Failed,
         Some((Stage::RolloutStarted, condition)) if condition.status == "False" => State::Waiting,

@@ -196,3 +196,31 @@ fn clusters_that_the_status_omits_are_counted_too() {
         );
     }
 }
+
+#[test]
+fn a_cluster_with_earlier_overrides_is_behind() {
+    let mut held = entry("a", "2", "RolloutStarted Available");
+    held["conditions"][0]["message"] = json!(format!("Rolling out{AWAITS_CHANGE}"));
+    let entries = [held, entry("b", "2", "RolloutStarted Available")];
+    let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
+    let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
+    scheduled.message += "; 1 cluster(s) omitted to limit the size of the status";
+    let placed = Placed::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
+    let surroundings = Surroundings::default();
+    let clusters = placed.overview(&surroundings).clusters;
+    assert_eq!(
+        Vec::from_iter(clusters.iter().map(|on| (on.name, on.state))),
+        [("c", Unknown), ("a", Behind), ("b", Ready)]
+    );
+}
+
+#[test]
+fn lists_look_for_leaving_clusters_until_a_rollout_is_complete() {
+    for (available, expected) in [("True", false), ("False", true)] {
+        let words = format!("{SCHEDULED} ClusterResourcePlacementAvailable={available}");
+        assert_eq!(
+            needs_bindings(&placement("web", "2", &words, &[])),
+            expected
+        );
+    }
+}
