@@ -4,6 +4,7 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::conditions::AWAITS_CHANGE;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta, UpdateRun};
 use windlass_api::{Condition, ObjectKey, labels};
@@ -17,7 +18,11 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
     let earlier = conditions
         .iter_mut()
         .flat_map(|list| list.iter_mut().rev().skip(1));
-    for condition in earlier.filter(|condition| condition.status == "True") {
+    // That note decides a cluster's state.
+    let is_unused = |condition: &&mut Condition| {
+        condition.status == "True" && !condition.message.ends_with(AWAITS_CHANGE)
+    };
+    for condition in earlier.filter(is_unused) {
         condition.message = String::new();
     }
 }
