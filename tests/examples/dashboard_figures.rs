@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use windlass_api::placement::ClusterResourcePlacement;
 use windlass_tests::browser::Browser;
-use windlass_tests::dashboard::{Dashboard, placement, seed, served, store};
+use windlass_tests::dashboard::{Dashboard, placement, seed, seed_bindings, served, store};
 use windlass_tests::{Fleet, eventually};
 
 const ROUNDS: usize = 21;
@@ -30,6 +30,7 @@ fn main() {
     let browser = Browser::start();
     for (clusters, placements) in [(10, 5), (1000, 500)] {
         seed(&fleet, clusters, placements);
+        seed_bindings(&fleet, clusters, placements);
         println!("{clusters} clusters, {placements} placements");
         for path in ["/", "/placements", "/placements/app-000"] {
             first_view(&fleet, &browser, path);

@@ -11,6 +11,9 @@ use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use reqwest::blocking::{Client, RequestBuilder, Response};
 use serde_json::{Value, json};
+use windlass_api::binding::ClusterResourceBinding;
+use windlass_api::conditions::Stage;
+use windlass_api::labels::PARENT_PLACEMENT;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::ClusterResourcePlacement;
 
@@ -240,14 +243,34 @@ pub fn placement(number: usize, clusters: Range<usize>, index: usize) -> Value {
 /// is on all clusters, and each other one on ten.
 pub fn seed(fleet: &Fleet, clusters: usize, placements: usize) {
     store::<MemberCluster>(fleet, (0..clusters).map(cluster));
-    let on = |number: usize| match number {
-        0 => 0..clusters,
-        _ => number * 10 % clusters..number * 10 % clusters + 10,
-    };
     store::<ClusterResourcePlacement>(
         fleet,
-        (0..placements).map(|number| placement(number, on(number), 0)),
+        (0..placements).map(|number| placement(number, clusters_of(number, clusters), 0)),
     );
+}
+
+fn clusters_of(placement: usize, clusters: usize) -> Range<usize> {
+    match placement {
+        0 => 0..clusters,
+        _ => placement * 10 % clusters..placement * 10 % clusters + 10,
+    }
+}
+
+/// Stores the bindings of the placements that [`seed`] has stored.
+pub fn seed_bindings(fleet: &Fleet, clusters: usize, placements: usize) {
+    let binding = |number: usize, cluster: usize| {
+        let (placement, cluster) = (format!("app-{number:03}"), format!("store-{cluster:04}"));
+        json!({
+            "metadata": { "name": format!("{placement}-{cluster}"), "labels": { PARENT_PLACEMENT: placement } },
+            "spec": { "state": "Bound", "targetCluster": cluster,
+                "resourceSnapshotName": format!("{placement}-0-snapshot"),
+                "schedulingPolicySnapshotName": format!("{placement}-0"),
+                "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "It matches the policy" } },
+            "status": { "conditions": Stage::APPLY.map(|stage| condition(stage.as_str())) },
+        })
+    };
+    let of = |number| clusters_of(number, clusters).map(move |cluster| binding(number, cluster));
+    store::<ClusterResourceBinding>(fleet, (0..placements).flat_map(of));
 }
 
 /// Applies objects and their statuses.

@@ -8,6 +8,13 @@ use windlass_tests::eventually;
 use crate::{Bed, pages};
 
 pub fn a_member_goes_down(bed: &mut Bed) {
+    let only = |names: &str| {
+        let policy = format!("policy: {{placementType: PickFixed, clusterNames: [{names}]}}");
+        bed.fleet.apply("hub", &pages::placement("moved", &policy));
+    };
+    bed.kubectl("create namespace moved");
+    only("member-1, member-3");
+    bed.open("/placements").shows("#p-moved", "Ready 2 ready");
     let browser = bed.open("/");
     browser.shows("main", "3 healthy");
     bed.fleet.control("stop", "member-3");
@@ -18,6 +25,11 @@ pub fn a_member_goes_down(bed: &mut Bed) {
         .shows("main", "this is its last report");
     bed.open("/placements/shop")
         .shows("#c-member-3", "Unreachable");
+    // The placement is complete without the cluster, which can't remove its objects.
+    only("member-1");
+    bed.open("/placements")
+        .shows("#p-moved", "1 ready 1 to be removed");
+    bed.open("/placements/shop");
     bed.fleet.control("start", "member-3");
     browser.shows("#c-member-3", "Ready");
 }

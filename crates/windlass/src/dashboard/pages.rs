@@ -22,7 +22,7 @@ use super::feed::{BY_PARENT, Watched};
 use super::fetch::{self, Answer, Delivery};
 use super::html::{self, Content, Lifetime};
 use super::model::notice::Problem;
-use super::model::placement::{Placed, Surroundings, is_external, needs_bindings, unhealthy};
+use super::model::placement::{Placed, Surroundings, is_external, unhealthy};
 use super::model::{addons, events, fleet, object, run, scheduling, versions};
 use super::reader::Reader;
 use super::route::{Page, Route, Tab};
@@ -112,18 +112,18 @@ async fn all_placed(
         ["ClusterResourcePlacements", "ResourcePlacements"],
     )
     .await?;
-    // Bindings are numerous, so lists watch them only where a status is not enough.
     let needing = |needs: fn(&Placement) -> bool| -> BTreeSet<String> {
         let found = placements.iter().filter(|placement| needs(placement));
         found
             .map(|placement| placement.namespace().unwrap_or_default())
             .collect()
     };
-    let (with_bindings, with_runs) = (needing(needs_bindings), needing(is_external));
+    // Only its binding shows that a cluster still has the objects after it is no longer selected.
+    let (with_bindings, with_runs) = (needing(|_| true), needing(is_external));
     let bindings = caches::<Binding>(with_bindings, reader, "Clusters that a status omits").await;
     let runs = caches::<UpdateRun>(with_runs, reader, "Target versions").await;
     let placed = move |placement: Arc<Placement>| {
-        let bindings = owned(&bindings, &placement, needs_bindings);
+        let bindings = owned(&bindings, &placement, |_| true);
         let runs = owned(&runs, &placement, is_external);
         Placed::new(placement, &bindings, &runs)
     };

@@ -182,6 +182,19 @@ mod tests {
     }
 
     #[test]
+    fn a_complete_rollout_includes_omitted_clusters() {
+        let mut scheduled = observed("Scheduled", "True", 1);
+        scheduled["message"] =
+            json!("found 4; 4 cluster(s) omitted to limit the size of the status");
+        let conditions = [scheduled, observed("Available", "True", 1)];
+        let status = json!({ "observedResourceIndex": "3", "conditions": conditions });
+        assert_eq!(
+            progress(&at(1, &status)),
+            "web 4/4 clusters on index 3; available 4/4; complete"
+        );
+    }
+
+    #[test]
     fn a_rollout_is_complete_when_it_is_told_of_the_placement_as_it_is() {
         let scheduled = || observed("Scheduled", "True", 2);
         let rows = [

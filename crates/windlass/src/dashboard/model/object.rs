@@ -213,7 +213,7 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
     }
 }
 
-/// Hides the values of a difference that is inside an embedded Secret, or contains one.
+/// Hides the values of a difference that is inside an embedded Secret, or may contain one.
 fn redact_inner_secret(object: &Value, field: &mut PatchDetail) {
     let parents = field.path.match_indices('/').skip(1);
     let is_inside = parents
@@ -224,8 +224,8 @@ fn redact_inner_secret(object: &Value, field: &mut PatchDetail) {
         .iter_mut()
         .chain(&mut field.value_in_member)
     {
-        // Windlass writes a map as JSON, and KubeFleet's agent as Go prints it.
-        if is_inside || value.contains(r#""kind":"Secret""#) || value.contains("kind:Secret") {
+        // A status prints a map as Go does, with sorted keys, and may cut it before its kind.
+        if is_inside || value.contains("map[apiVersion:v1 ") {
             REDACTED.clone_into(value);
         }
     }
@@ -240,34 +240,33 @@ mod tests {
 
     #[test]
     fn a_reported_difference_shows_no_embedded_secret() {
-        let secret = json!({ "apiVersion": "v1", "kind": "Secret", "data": { "key": "hunter2" } });
-        let manifest = Arc::new(Manifest::of_snapshot(
-            json!({ "apiVersion": "example.com/v1", "kind": "Wrapper",
-            "metadata": { "name": "w" }, "spec": { "all": [secret], "size": 1 } }),
-        ));
-        for (path, value, expected) in [
-            ("/spec/all/0/data/key", "hunter3", REDACTED),
-            ("/spec/all/1", &secret.to_string(), REDACTED),
+        let secret = |value: &str| json!({ "apiVersion": "v1", "kind": "Secret", "data": { "key": value, "long": "x".repeat(300) } });
+        let wrapper = |all: &[Value], size: u8| {
+            json!({ "apiVersion": "example.com/v1", "kind": "Wrapper", "metadata": { "name": "w" },
+                "spec": { "all": all, "size": size } })
+        };
+        let manifest = Arc::new(Manifest::of_snapshot(wrapper(&[secret("hunter2")], 1)));
+        for (member, expected) in [
+            (wrapper(&[secret("hunter3")], 1), REDACTED),
+            (wrapper(&[], 1), REDACTED),
             (
-                "/spec/all",
-                "[map[data:map[key:hunter3] kind:Secret]]",
+                wrapper(&[secret("hunter2"), secret("hunter3")], 1),
                 REDACTED,
             ),
-            ("/spec/size", "2", "2"),
+            (wrapper(&[secret("hunter2")], 7), "Some(\"7\")"),
         ] {
-            let field = |value: &str| PatchDetail {
-                path: path.into(),
-                value_in_member: Some(value.into()),
-                value_in_hub: None,
-            };
+            let fields = between(&manifest.id, &manifest.object, &member).listed;
             let compared = Compared {
                 cluster: "east".into(),
                 objects: Vec::new(),
-                reported: vec![(manifest.id.clone(), vec![field(value)])],
+                reported: vec![(manifest.id.clone(), fields)],
                 error: None,
             };
-            let object = one(&manifest, &Binding::default(), compared);
-            assert_eq!(object.actual, Actual::Reported(vec![field(expected)]));
+            let shown = format!("{:?}", one(&manifest, &Binding::default(), compared).actual);
+            assert!(
+                shown.contains(expected) && !shown.contains("hunter"),
+                "{shown}"
+            );
         }
     }
 

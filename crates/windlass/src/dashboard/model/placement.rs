@@ -104,7 +104,7 @@ pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
 }
 
 /// How many clusters the status omits to limit its size.
-pub fn omitted(placement: &Placement) -> usize {
+fn omitted(placement: &Placement) -> usize {
     let status = placement
         .status
         .as_ref()
@@ -115,12 +115,6 @@ pub fn omitted(placement: &Placement) -> usize {
 /// Whether update runs roll it out.
 pub fn is_external(placement: &Placement) -> bool {
     rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
-}
-
-/// Whether its status may lack clusters for long. A cluster that is no longer selected keeps its objects until others
-/// are available, or with strategy External, until the next run.
-pub fn needs_bindings(placement: &Placement) -> bool {
-    omitted(placement) > 0 || !view::is_complete(placement) || is_external(placement)
 }
 
 /// A placement, with entries for the clusters that its status omits.
@@ -210,7 +204,8 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
-fn awaits_change(entry: &Entry) -> bool {
+/// Whether a cluster waits for a change that keeps the version.
+pub fn awaits_change(entry: &Entry) -> bool {
     condition(entry, Stage::RolloutStarted)
         .is_some_and(|started| started.message.ends_with(AWAITS_CHANGE))
 }

@@ -213,14 +213,3 @@ fn a_cluster_with_earlier_overrides_is_behind() {
         [("c", Unknown), ("a", Behind), ("b", Ready)]
     );
 }
-
-#[test]
-fn lists_look_for_leaving_clusters_until_a_rollout_is_complete() {
-    for (available, expected) in [("True", false), ("False", true)] {
-        let words = format!("{SCHEDULED} ClusterResourcePlacementAvailable={available}");
-        assert_eq!(
-            needs_bindings(&placement("web", "2", &words, &[])),
-            expected
-        );
-    }
-}
