@@ -138,7 +138,7 @@ async fn caches<K: Watched + Scoped>(
 ) -> HashMap<String, Cache<K>> {
     let mut all = HashMap::new();
     for namespace in namespaces {
-        let cache = reader.scoped::<K>(&namespace).await;
+        let cache = reader.briefly::<K>(&namespace).await;
         all.extend(
             reader
                 .optional(missing, cache)
@@ -222,9 +222,14 @@ async fn of_tab(
 ) -> Result<Draw, Problem> {
     let key = ObjectKey::of(&*placement);
     let clusters = clusters(reader).await;
-    let bindings = reader.owned::<Binding>(&key).await;
+    let bindings = match tab {
+        // The scheduler's result depends on them.
+        Tab::Scheduling => reader.scoped::<Binding>(&key.namespace).await,
+        _ => reader.briefly(&key.namespace).await,
+    };
     let bindings = reader
         .optional("Timeouts and clusters that the status omits", bindings)
+        .map(|all| all.by_index(BY_PARENT, &key.to_string()))
         .unwrap_or_default();
     let mut picture = Picture::of(placement, clock::now());
     let runs = match picture.is_external() {

@@ -32,6 +32,8 @@ use crate::status::alive;
 const CONFIRMED_FOR: Duration = Duration::from_secs(60);
 /// How long a page waits for first lists. After that, it shows that it is loading.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// The same for a list that only adds details to a page.
+const BRIEFLY: Duration = Duration::from_millis(300);
 /// The pause before a failed check is repeated. It doubles with each refusal.
 const RETRY: Duration = Duration::from_secs(2);
 /// How often a refused check is repeated. An API server that has just started refuses all users until it has read its
@@ -139,6 +141,18 @@ impl Reader {
     pub fn optional<T>(&mut self, missing: &'static str, result: Result<T, Problem>) -> Option<T> {
         let notice = |problem| self.pass.note(Notice::Missing(missing, problem));
         result.map_err(notice).ok()
+    }
+
+    /// [`Self::scoped`] for a kind whose first list may take long, and that the page can add later.
+    pub async fn briefly<K: Watched + Scoped>(
+        &mut self,
+        namespace: &str,
+    ) -> Result<Cache<K>, Problem> {
+        let until = self.pass.until;
+        self.pass.until = until.min(clock::monotonic() + BRIEFLY);
+        let cache = self.scoped(namespace).await;
+        self.pass.until = until;
+        cache
     }
 
     /// All objects of a cluster-scoped kind.

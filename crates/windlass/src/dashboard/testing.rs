@@ -3,12 +3,14 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use http::{Request, Response};
 use kube::Client;
 use kube::client::Body;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use windlass_cluster::clock;
 
 use super::viewer::{Credentials, Viewer};
 
@@ -20,6 +22,8 @@ pub struct Account {
     /// The end of the paths that fail, and their status code.
     refusal: Mutex<Option<(&'static str, u16)>>,
     requests: AtomicUsize,
+    /// How long each answer takes.
+    pub latency: Duration,
 }
 
 impl Account {
@@ -46,7 +50,9 @@ impl Account {
         let account = Arc::clone(self);
         let service = tower::service_fn(move |request: Request<Body>| {
             let (code, body) = account.answer(request.uri().path());
+            let latency = account.latency;
             async move {
+                clock::sleep(latency).await;
                 if code == 200 && request.uri().to_string().contains("watch=true") {
                     std::future::pending::<()>().await;
                 }

@@ -116,3 +116,17 @@ async fn a_page_without_permission_stops_asking() {
     assert!(follow(&mut reader, Duration::from_hours(1)).await.is_none());
     assert_eq!(account.requests(), 14, "7 for the lease, 7 for clusters");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_page_does_not_wait_long_for_details() {
+    let mut account = Account::default();
+    account.latency = Duration::from_millis(500);
+    let mut reader = reader(&Arc::new(account), &Feeds::new());
+    let early = reader.briefly::<Placement>("").await;
+    assert!(matches!(early, Err(Problem::Loading(_))));
+    assert!(
+        reader.all::<MemberCluster>().await.is_ok(),
+        "other kinds keep their time"
+    );
+    assert!(reader.briefly::<Placement>("").await.is_ok());
+}
