@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::ops::Range;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
@@ -120,13 +120,13 @@ impl Updates {
     /// # Panics
     /// If that takes more than a minute, or the stream ends.
     pub fn until(&mut self, text: &str) -> String {
-        let mut heartbeats = 0;
+        // Heartbeats keep the loop going. Their number says nothing, because older ones may still be unread.
+        let deadline = Instant::now() + Duration::from_secs(60);
         for line in (&mut self.0).lines().map_while(Result::ok) {
             if line.contains(text) {
                 return line;
             }
-            heartbeats += usize::from(line.contains("heartbeat"));
-            assert!(heartbeats < 6, "the page does not show {text}");
+            assert!(Instant::now() < deadline, "the page does not show {text}");
         }
         panic!("the stream has ended before {text}")
     }
