@@ -94,7 +94,7 @@ func startNode(ctx context.Context, dir string, command []string) error {
 	if err != nil {
 		return err
 	}
-	return node.waitReady(ctx, func(ctx context.Context) error {
+	return node.waitReadyWithin(ctx, nodeStartLimit, func(ctx context.Context) error {
 		nodes, err := hub.get(ctx, "/api/v1/nodes")
 		if err == nil && !strings.Contains(nodes, `"reason":"KubeletReady"`) {
 			return errors.New("the node is not ready")

@@ -191,10 +191,10 @@ func (f *fleet) startWithPorts(ctx context.Context, name string, ports int,
 
 // waitReady waits until a program that was just started serves, or has ended.
 func (p *process) waitReady(ctx context.Context, ready func(context.Context) error) error {
-	limit := startLimit
-	if p.Name == nodeProcess {
-		limit = nodeStartLimit
-	}
+	return p.waitReadyWithin(ctx, startLimit, ready)
+}
+
+func (p *process) waitReadyWithin(ctx context.Context, limit time.Duration, ready func(context.Context) error) error {
 	err := waitUntil(ctx, limit, func(ctx context.Context) error {
 		if !p.alive() {
 			return p.ended()

@@ -391,7 +391,7 @@ impl Bed {
     }
 }
 
-/// The pause before another look grows with the wait. Dozens of cases wait at once, and on a busy machine, their
+/// The pause between polls grows with the wait. Dozens of cases wait at once, and on a busy machine, their
 /// requests would otherwise leave little time for the controller's.
 async fn pause(deadline: Instant) {
     let waited = LIMIT.saturating_sub(deadline.saturating_duration_since(Instant::now()));

@@ -136,9 +136,10 @@ impl Delivery {
             .status
             .clone()
             .filter(|_| lag(&self.binding) == 0);
+        let last_report = || reported(name.clone(), status.clone().unwrap_or_default(), "");
         let from_status = |why: String| Compared {
             error: Some(why),
-            ..reported(name.clone(), status.clone().unwrap_or_default(), "")
+            ..last_report()
         };
         let cluster = match &self.cluster {
             Ok(cluster) => cluster,
@@ -173,7 +174,7 @@ impl Delivery {
             Some(why) => Answer::Failed(from_status(why)),
             // The cluster may have refused to show this object.
             None => Answer::Complete(Compared {
-                reported: from_status(String::new()).reported,
+                reported: last_report().reported,
                 ..compared
             }),
         })

@@ -18,7 +18,7 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
     let earlier = conditions
         .iter_mut()
         .flat_map(|list| list.iter_mut().rev().skip(1));
-    // That note decides a cluster's state.
+    // The message about changed overrides stays, because it makes a cluster Behind.
     let is_unused = |condition: &&mut Condition| {
         condition.status == "True" && !condition.message.ends_with(AWAITS_CHANGE)
     };

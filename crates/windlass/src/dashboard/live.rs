@@ -74,7 +74,12 @@ impl Painter {
     pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
         let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
-        self.draw(route, read, &reader).await
+        let version = read.version;
+        let content = self.draw(route, read, &reader).await;
+        match content.lifetime {
+            Lifetime::UntilChanged => (content, version),
+            Lifetime::UntilRetried => (content, OUTDATED),
+        }
     }
 
     /// The changes of a page of which the browser has this version; none if too many pages are open.
@@ -135,22 +140,14 @@ impl Painter {
         }
     }
 
-    /// Also returns the version that the browser has with this content.
-    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> (Content, u64) {
+    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> Content {
         let content = match read.draw {
             Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
             Ok(Draw::Private(_, draw)) => self.job(draw).await,
             Err(problem) => Err(problem),
         };
         let content = content.unwrap_or_else(|problem| html::problem::page(route, &problem));
-        let version = match content.lifetime {
-            Lifetime::UntilChanged => read.version,
-            Lifetime::UntilRetried => OUTDATED,
-        };
-        (
-            html::problem::with_notices(reader.notices(), content),
-            version,
-        )
+        html::problem::with_notices(reader.notices(), content)
     }
 
     async fn shared(&self, version: u64, draw: Box<dyn FnOnce() -> Content + Send>) -> Content {
@@ -241,9 +238,9 @@ impl OpenPage {
 
     async fn draw(&mut self, read: Read) -> Content {
         let (began, version) = (clock::monotonic(), read.version);
-        let (content, _) = self.painter.draw(&self.route, read, &self.reader).await;
+        let content = self.painter.draw(&self.route, read, &self.reader).await;
         let now = clock::monotonic();
-        // The more work pages are, the less often they are drawn.
+        // A page that takes longer to draw is drawn less often.
         self.pause = Some(now.saturating_duration_since(began).min(LONGEST_PAUSE));
         self.failures = match content.lifetime {
             Lifetime::UntilChanged => 0,

@@ -123,8 +123,11 @@ async fn all_placed(
     let bindings = caches::<Binding>(with_bindings, reader, "Clusters that a status omits").await;
     let runs = caches::<UpdateRun>(with_runs, reader, "Target versions").await;
     let placed = move |placement: Arc<Placement>| {
-        let bindings = owned(&bindings, &placement, |_| true);
-        let runs = owned(&runs, &placement, is_external);
+        let bindings = owned(&bindings, &placement);
+        let runs = match is_external(&placement) {
+            true => owned(&runs, &placement),
+            false => Vec::new(),
+        };
         Placed::new(placement, &bindings, &runs)
     };
     Ok(move || placements.into_iter().map(placed).collect())
@@ -148,14 +151,10 @@ async fn caches<K: Watched + Scoped>(
     all
 }
 
-/// The objects of a placement, if it needs them.
-fn owned<K: Watched>(
-    caches: &HashMap<String, Cache<K>>,
-    placement: &Placement,
-    needs: fn(&Placement) -> bool,
-) -> Vec<Arc<K>> {
+/// The objects that belong to a placement.
+fn owned<K: Watched>(caches: &HashMap<String, Cache<K>>, placement: &Placement) -> Vec<Arc<K>> {
     let key = ObjectKey::of(placement);
-    let cache = caches.get(&key.namespace).filter(|_| needs(placement));
+    let cache = caches.get(&key.namespace);
     cache
         .map(|cache| cache.by_index(BY_PARENT, &key.to_string()))
         .unwrap_or_default()

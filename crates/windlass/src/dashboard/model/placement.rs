@@ -237,7 +237,7 @@ impl Placed {
             .into_iter()
             .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
         // A status about an earlier spec does not count, unless the hub says that all is done.
-        // A binding does not say whether it waits for changed overrides.
+        // Nor does any status while overrides roll out, because a binding does not say whether it still waits for them.
         let may_wait = listed(&placement).iter().any(awaits_change);
         let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
         let restored = restored

@@ -126,7 +126,7 @@ async fn a_page_does_not_wait_long_for_details() {
     assert!(matches!(early, Err(Problem::Loading(_))));
     assert!(
         reader.all::<MemberCluster>().await.is_ok(),
-        "other kinds keep their time"
+        "the page still waits for other kinds"
     );
     assert!(reader.briefly::<Placement>("").await.is_ok());
 }
