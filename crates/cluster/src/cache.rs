@@ -15,8 +15,10 @@
 //! Read-your-writes: [`Cache::observe`] adds the answer to a write, so that the next reconcile sees it without
 //! waiting for the watch. Deletions are remembered for a while, so that a late answer can't restore an object.
 
+mod content;
 mod feed;
 mod field;
+mod object;
 mod outage;
 mod set;
 mod source;
@@ -24,24 +26,22 @@ mod store;
 #[cfg(test)]
 mod tests;
 
+use std::any::Any;
 use std::fmt::Debug;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
-use parking_lot::{Mutex, RwLock};
 use serde::de::DeserializeOwned;
-use tokio::task::JoinHandle;
 
-use crate::clock;
 use crate::error::ApiError;
-use crate::signal::{Flag, Signal};
+use content::Content;
+use object::{Delta, Kind, Object, trim_metadata, typed};
 pub use set::CacheSet;
 pub use store::version;
-use store::{ListOutcome, Listed, Source, Store};
 pub use windlass_api::ObjectKey;
 
 /// An object on the server whose current state can't be read.
@@ -103,31 +103,44 @@ impl<K> Default for CacheOptions<K> {
     }
 }
 
+impl<K> Kind for CacheOptions<K>
+where
+    K: Resource + DeserializeOwned + Send + Sync + 'static,
+{
+    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>> {
+        Ok(trimmed(serde_json::from_str(text)?, self.trim))
+    }
+
+    fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String> {
+        match (self.indexes.get(position), <dyn Any>::downcast_ref(object)) {
+            (Some(index), Some(object)) => (index.values)(object),
+            _ => Vec::new(),
+        }
+    }
+
+    fn report(&self, delta: Delta, initial: bool) {
+        (self.on_change)(&Change {
+            key: delta.key,
+            old: delta.old.and_then(typed),
+            new: delta.new.and_then(typed),
+            initial,
+        });
+    }
+}
+
 /// See the module. Clones share the cache.
 pub struct Cache<K> {
-    inner: Arc<Inner<K>>,
+    content: Arc<Content>,
+    trim: Option<fn(&mut K)>,
 }
 
 impl<K> Clone for Cache<K> {
     fn clone(&self) -> Self {
         Self {
-            inner: Arc::clone(&self.inner),
+            content: Arc::clone(&self.content),
+            trim: self.trim,
         }
     }
-}
-
-struct Inner<K> {
-    name: &'static str,
-    store: RwLock<Store<K>>,
-    /// Locked during a change and its report, so that reports are in order.
-    order: Mutex<()>,
-    trim: Option<fn(&mut K)>,
-    on_change: OnChange<K>,
-    synced: Flag,
-    reports_list: AtomicBool,
-    failure: Mutex<Option<ApiError>>,
-    failure_changes: Signal,
-    task: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Cache<PartialObjectMeta<DynamicObject>> {
@@ -163,62 +176,55 @@ where
         options: CacheOptions<K>,
     ) -> Self {
         let cache = Self::detached(name, options);
-        let task = clock::spawn(name, feed::run(cache.clone(), api, config));
-        *cache.inner.task.lock() = Some(task);
+        let url = api.resource_url().to_owned();
+        let source = source::Source::new(api.into_client(), url, config, K::metadata_api());
+        feed::start(name, &cache.content, source);
         cache
     }
 
     /// A cache without a watch. [`Self::start`] fills one, and tests of readers fill one manually.
     #[must_use]
     pub fn detached(name: &'static str, options: CacheOptions<K>) -> Self {
+        let mut indexes = Vec::new();
+        for index in &options.indexes {
+            indexes.push(index.name);
+        }
         Self {
-            inner: Arc::new(Inner {
-                name,
-                store: RwLock::new(Store::new(options.indexes)),
-                order: Mutex::new(()),
-                trim: options.trim,
-                on_change: options.on_change,
-                synced: Flag::default(),
-                reports_list: AtomicBool::default(),
-                failure: Mutex::new(None),
-                failure_changes: Signal::default(),
-                task: Mutex::new(None),
-            }),
+            trim: options.trim,
+            content: Content::new(name, Arc::new(options), indexes),
         }
     }
 
     /// The object of that key.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
-        self.read(|store| store.get(key))
+        typed(self.content.store.read().get(key)?)
     }
 
     /// Every object, by key.
     #[must_use]
     pub fn list(&self) -> Vec<Arc<K>> {
-        self.read(|store| store.iter().map(Arc::clone).collect())
+        let objects = self.content.store.read().list();
+        all_typed(objects)
     }
 
     /// The objects of one namespace, by name.
     #[must_use]
     pub fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
-        self.read(|store| store.in_namespace(namespace))
+        let objects = self.content.store.read().in_namespace(namespace);
+        all_typed(objects)
     }
 
     /// The objects with a value of an index, by key. An undeclared index finds nothing.
     #[must_use]
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
-        self.read(|store| store.by_index(index, value))
-            .unwrap_or_else(|| {
-                tracing::error!(cache = self.inner.name, index, "no such index");
-                Vec::new()
-            })
+        all_typed(self.content.by_index(index, value))
     }
 
     /// How many objects there are.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.read(Store::len)
+        self.content.store.read().len()
     }
 
     /// Whether there is no object.
@@ -230,45 +236,42 @@ where
     /// The objects that can't be read, by key. See the module.
     #[must_use]
     pub fn unreadable(&self) -> Vec<Unreadable> {
-        self.read(|store| store.unreadable().cloned().collect())
+        self.content.store.read().unreadable()
     }
 
     /// Whether the object with that key exists but can't be read, so that the cache has an older state or none.
     #[must_use]
     pub fn is_unreadable(&self, key: &ObjectKey) -> bool {
-        self.read(|store| store.is_unreadable(key))
+        self.content.store.read().is_unreadable(key)
     }
 
     /// Whether the first list is complete. Before that, a missing object proves nothing.
     #[must_use]
     pub fn is_synced(&self) -> bool {
-        self.inner.synced.get()
+        self.content.synced.get()
     }
 
     /// For [`CacheOptions::on_change`]: whether the change comes from a list. The object may then have had other states
     /// after the old one.
     #[must_use]
     pub fn reports_list(&self) -> bool {
-        self.inner.reports_list.load(Ordering::SeqCst)
+        self.content.reports_list.load(Ordering::SeqCst)
     }
 
     /// Waits until the first list is complete and reported.
     pub async fn wait_synced(&self) {
-        self.inner.synced.wait_for(true).await;
+        self.content.synced.wait_for(true).await;
     }
 
     /// Why the watch currently does not work, if it does not.
     #[must_use]
     pub fn failure(&self) -> Option<ApiError> {
-        self.inner.failure.lock().clone()
+        self.content.failure()
     }
 
     /// Waits until the watch fails, or until it works.
     pub async fn wait_failing(&self, is_failing: bool) {
-        let mut waiter = self.inner.failure_changes.waiter();
-        while self.failure().is_some() != is_failing {
-            waiter.changed().await;
-        }
+        self.content.wait_failing(is_failing).await;
     }
 
     /// The message of [`Self::failure`].
@@ -282,126 +285,41 @@ where
     ///
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
-        let object = Arc::new(self.trimmed(object));
-        self.change(|store| store.apply(object, Source::Own));
+        let object = trimmed(object, self.trim);
+        self.content.put(object, store::Source::Own);
     }
 
     /// Records an own deletion; `object` is its last state. An object with finalizers still exists, so the watch
     /// reports its end. The same must be true for kinds with graceful deletion (Pods, Namespaces).
     pub fn observe_deleted(&self, object: &K) {
         if object.finalizers().is_empty() {
-            let uid = object.meta().uid.as_deref();
-            self.change(|store| store.remove(&ObjectKey::of(object), uid, store::version(object)));
+            self.content.remove(object.meta());
         }
     }
 
     /// Ends the watch. The content of the cache stays.
     pub fn stop(&self) {
-        if let Some(task) = self.inner.task.lock().take() {
-            task.abort();
+        self.content.stop();
+    }
+}
+
+fn trimmed<K>(mut object: K, trim: Option<fn(&mut K)>) -> Arc<dyn Object>
+where
+    K: Resource + Send + Sync + 'static,
+{
+    trim_metadata(object.meta_mut());
+    if let Some(trim) = trim {
+        trim(&mut object);
+    }
+    Arc::new(object)
+}
+
+fn all_typed<K: Send + Sync + 'static>(objects: Vec<Arc<dyn Object>>) -> Vec<Arc<K>> {
+    let mut all = Vec::with_capacity(objects.len());
+    for object in objects {
+        if let Some(object) = typed(object) {
+            all.push(object);
         }
     }
-
-    fn watched(&self, object: K) {
-        let object = Arc::new(self.trimmed(object));
-        self.change(|store| store.apply(object, Source::Watch));
-    }
-
-    fn watched_unreadable(&self, object: &Unreadable) {
-        if self.write(|store| store.put_unreadable(object)) {
-            self.warn(object);
-        }
-    }
-
-    fn watched_deletion<R: Resource>(&self, object: &R) {
-        let uid = object.meta().uid.as_deref();
-        self.change(|store| store.remove(&ObjectKey::of(object), uid, store::version(object)));
-    }
-
-    fn begin_list(&self) {
-        self.write(Store::begin_list);
-    }
-
-    /// Replaces the content with a complete list. Returns objects whose state is still uncertain.
-    fn finish_list(&self, listed: Vec<Listed<K>>, unreadable: Vec<Unreadable>) -> Vec<ObjectKey> {
-        let initial = !self.is_synced();
-        let _order = self.inner.order.lock();
-        let ListOutcome {
-            changes,
-            doubtful,
-            newly_unreadable,
-        } = self.write(|store| store.finish_list(listed, unreadable));
-        newly_unreadable.iter().for_each(|object| self.warn(object));
-        self.inner.reports_list.store(true, Ordering::SeqCst);
-        for change in changes {
-            (self.inner.on_change)(&Change { initial, ..change });
-        }
-        self.inner.reports_list.store(false, Ordering::SeqCst);
-        self.works();
-        self.inner.synced.set(true);
-        doubtful
-    }
-
-    fn warn(&self, object: &Unreadable) {
-        tracing::warn!(
-            cache = self.inner.name,
-            resource = object.resource,
-            object = %object.key,
-            version = object.metadata.resource_version,
-            error = object.error,
-            "an object can't be read and is left as it is; all others are handled"
-        );
-    }
-
-    fn failed(&self, error: ApiError) {
-        tracing::debug!(cache = self.inner.name, %error, "the watch has failed; will retry");
-        self.set_failure(Some(error));
-    }
-
-    fn works(&self) {
-        self.set_failure(None);
-    }
-
-    fn set_failure(&self, error: Option<ApiError>) {
-        *self.inner.failure.lock() = error;
-        self.inner.failure_changes.notify();
-    }
-
-    fn has(&self, key: &ObjectKey, object: &K) -> bool {
-        self.read(|store| store.has(key, object))
-    }
-
-    fn any_pending(&self, keys: &[ObjectKey]) -> bool {
-        self.read(|store| store.any_pending(keys))
-    }
-
-    fn trimmed(&self, mut object: K) -> K {
-        let meta = object.meta_mut();
-        meta.managed_fields = None;
-        // A decoded list has room for four entries.
-        meta.finalizers.iter_mut().for_each(Vec::shrink_to_fit);
-        meta.owner_references
-            .iter_mut()
-            .for_each(Vec::shrink_to_fit);
-        if let Some(trim) = self.inner.trim {
-            trim(&mut object);
-        }
-        object
-    }
-
-    /// Changes the content, then reports the change.
-    fn change(&self, f: impl FnOnce(&mut Store<K>) -> Option<Change<K>>) {
-        let _order = self.inner.order.lock();
-        if let Some(change) = self.write(f) {
-            (self.inner.on_change)(&change);
-        }
-    }
-
-    fn read<T>(&self, f: impl FnOnce(&Store<K>) -> T) -> T {
-        f(&self.inner.store.read())
-    }
-
-    fn write<T>(&self, f: impl FnOnce(&mut Store<K>) -> T) -> T {
-        f(&mut self.inner.store.write())
-    }
+    all
 }

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 use tokio::task::JoinHandle;
 pub use tokio::time::Instant;
@@ -48,6 +49,14 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
+    // Tokio's task code is large. With a boxed future, it is compiled once per type of output and not per task.
+    spawn_boxed(name, task.boxed())
+}
+
+fn spawn_boxed<T: Send + 'static>(
+    name: &'static str,
+    task: BoxFuture<'static, T>,
+) -> JoinHandle<T> {
     let task = async move {
         let _running = Running::begin();
         match AssertUnwindSafe(task).catch_unwind().await {
@@ -63,11 +72,11 @@ where
     };
     match sim_state::Process::current() {
         Some(process) => {
-            let handle = tokio::spawn(process.own(task));
+            let handle = tokio::spawn(process.own(task).boxed());
             process.add(handle.abort_handle());
             handle
         }
-        None => tokio::spawn(task),
+        None => tokio::spawn(task.boxed()),
     }
 }
 
@@ -87,8 +96,8 @@ where
     };
     // A simulation has one thread.
     match sim_state::is_on() {
-        true => tokio::spawn(async move { work() }),
-        false => tokio::task::spawn_blocking(work),
+        true => tokio::spawn(async move { work() }.boxed()),
+        false => tokio::task::spawn_blocking::<Box<dyn FnOnce() -> T + Send>, T>(Box::new(work)),
     }
 }
 

@@ -21,7 +21,7 @@ use tokio::sync::Mutex;
 
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
-use crate::exchange::{Failure, exchange};
+use crate::exchange::{Failure, decode, exchange};
 
 /// Minimum time between two lookups of the same kind, whether it exists or not.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -335,9 +335,8 @@ impl Discovery {
             .header(http::header::ACCEPT, accept)
             .body(Vec::new())
             .map_err(|error| ApiError::Rejected(error.to_string()))?;
-        exchange(&self.client, request, REQUEST_TIMEOUT)
-            .await
-            .map_err(Failure::into_error)
+        let answer = exchange(&self.client, request, REQUEST_TIMEOUT).await;
+        decode(&answer.map_err(Failure::into_error)?)
     }
 }
 

@@ -8,7 +8,7 @@ use http::{HeaderMap, Request};
 use kube::Client;
 use kube::client::Body;
 use kube::core::Status;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 use crate::error::ApiError;
 
@@ -34,11 +34,11 @@ impl Failure {
 }
 
 /// Sends a request and reads its whole answer within `limit`.
-pub(crate) async fn exchange<T: DeserializeOwned>(
+pub(crate) async fn exchange(
     client: &Client,
     request: Request<Vec<u8>>,
     limit: Duration,
-) -> Result<T, Failure> {
+) -> Result<String, Failure> {
     tokio::time::timeout(limit, answer(client, request))
         .await
         .unwrap_or_else(|_| {
@@ -48,10 +48,7 @@ pub(crate) async fn exchange<T: DeserializeOwned>(
         })
 }
 
-async fn answer<T: DeserializeOwned>(
-    client: &Client,
-    request: Request<Vec<u8>>,
-) -> Result<T, Failure> {
+async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Failure> {
     let lost = |error| Failure::Lost(ApiError::from_kube(error));
     let response = client
         .send(request.map(Body::from))
@@ -63,10 +60,10 @@ async fn answer<T: DeserializeOwned>(
     let (head, body) = response.into_parts();
     let bytes = body.collect_bytes().await.map_err(lost)?;
     if head.status.is_success() {
-        return read(&bytes).map_err(Failure::Lost);
+        return json_text(bytes.into()).map_err(Failure::Lost);
     }
-    let mut status = serde_json::from_slice::<Status>(&bytes)
-        .unwrap_or_else(|_| Status::failure(String::from_utf8_lossy(&bytes).trim(), ""));
+    let text = String::from_utf8_lossy(&bytes);
+    let mut status = decode::<Status>(&text).unwrap_or_else(|_| Status::failure(text.trim(), ""));
     status.code = head.status.as_u16();
     let hint = retry_after(&head.headers);
     Err(if outcome_unknown(&status) {
@@ -76,10 +73,16 @@ async fn answer<T: DeserializeOwned>(
     })
 }
 
-/// Caches decode texts, too. With the same input type, there is only one decoder per type.
-fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
-    let text = std::str::from_utf8(bytes)
+/// An answer that is not JSON, such as a proxy's page, does not show what the API server has done.
+fn json_text(bytes: Vec<u8>) -> Result<String, ApiError> {
+    let text = String::from_utf8(bytes)
         .map_err(|error| ApiError::transient(format!("the answer is not UTF-8 text: {error}")))?;
+    decode::<IgnoredAny>(&text)?;
+    Ok(text)
+}
+
+/// Caches decode texts, too. With the same input type, there is only one decoder per type.
+pub(crate) fn decode<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
     serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
 }
 

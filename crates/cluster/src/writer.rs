@@ -18,6 +18,7 @@
 //! Applies and JSON patches can be sent again without harm, so a missing answer counts as an outage. If the read
 //! fails, too, the result is transient.
 
+mod requests;
 mod settle;
 mod url;
 
@@ -25,7 +26,7 @@ pub use self::url::escape as escape_name;
 
 use std::time::Duration;
 
-use http::{Method, Request};
+use http::Method;
 use kube::core::{ApiResource, DynamicObject, Status};
 use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
@@ -33,10 +34,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::finalizers;
 
-use crate::apply_body::escaped;
 use crate::error::ApiError;
-use crate::exchange::{Failure, exchange};
-use crate::failpoint;
+use crate::exchange::{Failure, decode};
 use crate::gate::Gate;
 use crate::kind_of::KindOf;
 
@@ -130,7 +129,7 @@ impl Writer {
     {
         let kind = K::DynamicType::of(object);
         let collection = url::collection::<K>(&kind, object.namespace().as_deref())?;
-        self.post(&collection, &typed_as(object, &kind)?).await
+        decode(&self.post(&collection, &typed_as(object, &kind)?).await?)
     }
 
     /// Replaces the metadata and spec of an object that was read before.
@@ -142,8 +141,11 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let kind = K::DynamicType::of(object);
-        self.put(&url_of(object)?, "", &typed_as(object, &kind)?)
-            .await
+        decode(
+            &self
+                .put(&url_of(object)?, "", &typed_as(object, &kind)?)
+                .await?,
+        )
     }
 
     /// Adds a finalizer to an object that was read before. Returns the updated object, or none if it already had the
@@ -194,8 +196,11 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let kind = K::DynamicType::of(object);
-        self.put(&url_of(object)?, "/status", &typed_as(object, &kind)?)
-            .await
+        decode(
+            &self
+                .put(&url_of(object)?, "/status", &typed_as(object, &kind)?)
+                .await?,
+        )
     }
 
     /// Deletes exactly this object, not a later one of the same name. This succeeds if the object no longer exists.
@@ -242,7 +247,8 @@ impl Writer {
     where
         K: Resource<DynamicType = ()> + DeserializeOwned,
     {
-        self.read(&url::object::<K>(&(), namespace, name)?).await
+        let text = self.read(&url::object::<K>(&(), namespace, name)?).await?;
+        text.as_deref().map(decode).transpose()
     }
 
     /// Creates an object of any kind in the namespace of its metadata.
@@ -255,8 +261,11 @@ impl Writer {
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
         let collection = url::collection::<DynamicObject>(kind, object.namespace().as_deref())?;
-        self.post(&collection, &typed(object, &kind.api_version, &kind.kind)?)
-            .await
+        decode(
+            &self
+                .post(&collection, &typed(object, &kind.api_version, &kind.kind)?)
+                .await?,
+        )
     }
 
     /// Lets the server check whether it would create an object of any kind. Nothing is created.
@@ -274,7 +283,7 @@ impl Writer {
             self.field_manager
         );
         let body = typed(object, &kind.api_version, &kind.kind)?;
-        let answer = self.send::<Value>(Method::POST, &url, JSON, &body).await;
+        let answer = self.send(Method::POST, &url, JSON, &body).await;
         answer.map(drop).map_err(Failure::into_error)
     }
 
@@ -289,8 +298,11 @@ impl Writer {
     ) -> Result<DynamicObject, ApiError> {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
-        self.put(&url, "", &typed(object, &kind.api_version, &kind.kind)?)
-            .await
+        decode(
+            &self
+                .put(&url, "", &typed(object, &kind.api_version, &kind.kind)?)
+                .await?,
+        )
     }
 
     /// Replaces the status of an object that was read before.
@@ -306,7 +318,7 @@ impl Writer {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
         let body = typed(object, &kind.api_version, &kind.kind)?;
-        self.put(&url, "/status", &body).await
+        decode(&self.put(&url, "/status", &body).await?)
     }
 
     /// Server-side apply: the writer becomes the owner of the sent fields, and owned fields that are no longer sent
@@ -355,9 +367,9 @@ impl Writer {
             "fieldManager={}&{options}&fieldValidation=Ignore",
             self.field_manager
         );
-        self.send(Method::PATCH, &format!("{url}?{query}"), APPLY, &body)
-            .await
-            .map_err(Failure::into_error)
+        let path = format!("{url}?{query}");
+        let answer = self.send(Method::PATCH, &path, APPLY, &body).await;
+        decode(&answer.map_err(Failure::into_error)?)
     }
 
     /// Sends a JSON patch. Its first operation should test the state on which the others depend.
@@ -398,14 +410,14 @@ impl Writer {
         );
         let body =
             serde_json::to_value(patch).map_err(|error| ApiError::Rejected(error.to_string()))?;
-        self.send(Method::PATCH, &path, JSON_PATCH, &body)
-            .await
-            .map_err(|failure| match failure {
-                Failure::Refused(status, _) if does_not_fit(&status) => {
-                    ApiError::Conflict("the patch does not match the current object".to_owned())
-                }
-                other => other.into_error(),
-            })
+        let answer = self.send(Method::PATCH, &path, JSON_PATCH, &body).await;
+        let text = answer.map_err(|failure| match failure {
+            Failure::Refused(status, _) if does_not_fit(&status) => {
+                ApiError::Conflict("the patch does not match the current object".to_owned())
+            }
+            other => other.into_error(),
+        })?;
+        decode(&text)
     }
 
     /// Deletes an object of any kind if it still has that UID. This succeeds if the object no longer exists.
@@ -459,74 +471,10 @@ impl Writer {
         namespace: Option<&str>,
         name: &str,
     ) -> Result<Option<DynamicObject>, ApiError> {
-        self.read(&url::object::<DynamicObject>(kind, namespace, name)?)
-            .await
-    }
-
-    async fn post<T: DeserializeOwned>(
-        &self,
-        collection: &str,
-        body: &Value,
-    ) -> Result<T, ApiError> {
-        let path = format!(
-            "{collection}?fieldManager={}&fieldValidation=Ignore",
-            self.field_manager
-        );
-        let lost = match self.send(Method::POST, &path, JSON, body).await {
-            Err(Failure::Lost(error)) => error,
-            other => return other.map_err(Failure::into_error),
-        };
-        // If the server was to generate the name, the object can't be read.
-        let Some(name) = body.pointer("/metadata/name").and_then(Value::as_str) else {
-            return Err(lost);
-        };
-        match self
-            .read::<Value>(&url::in_collection(collection, name)?)
-            .await
-        {
-            Ok(Some(live)) if settle::shows(&live, body) => {
-                serde_json::from_str(&live.to_string()).map_err(|_| lost)
-            }
-            _ => Err(lost),
-        }
-    }
-
-    async fn put<T: DeserializeOwned>(
-        &self,
-        url: &str,
-        subresource: &str,
-        body: &Value,
-    ) -> Result<T, ApiError> {
-        // Without it, the server would overwrite any current state.
-        let Some(version) = body
-            .pointer("/metadata/resourceVersion")
-            .and_then(Value::as_str)
-        else {
-            return Err(ApiError::Rejected(
-                "an object is replaced as it was read, with its resourceVersion".to_owned(),
-            ));
-        };
-        let path = format!(
-            "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
-            self.field_manager
-        );
-        let lost = match self.send(Method::PUT, &path, JSON, body).await {
-            Err(Failure::Lost(error)) => error,
-            other => return other.map_err(Failure::into_error),
-        };
-        match self.read::<Value>(url).await {
-            Ok(None) => Err(ApiError::NotFound(format!(
-                "it no longer exists; earlier error: {}",
-                lost.message()
-            ))),
-            Ok(Some(live)) if settle::version(&live) != Some(version) => {
-                Err(ApiError::Conflict(format!(
-                    "it has changed, perhaps because of this write: {}",
-                    lost.message()
-                )))
-            }
-            _ => Err(lost),
-        }
+        let text = self
+            .read(&url::object::<DynamicObject>(kind, namespace, name)?)
+            .await?;
+        text.as_deref().map(decode).transpose()
     }
 
     async fn delete_at(
@@ -537,73 +485,6 @@ impl Writer {
     ) -> Result<(), ApiError> {
         let preconditions = uid.map_or(Value::Null, |uid| serde_json::json!({ "uid": uid }));
         self.delete_if(url, &preconditions, uid, propagation).await
-    }
-
-    async fn delete_if(
-        &self,
-        url: &str,
-        preconditions: &Value,
-        uid: Option<&str>,
-        propagation: Propagation,
-    ) -> Result<(), ApiError> {
-        let mut body = serde_json::json!({
-            "apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": propagation.as_str(),
-        });
-        if !preconditions.is_null() {
-            body["preconditions"] = preconditions.clone();
-        }
-        let error = match self.send::<Value>(Method::DELETE, url, JSON, &body).await {
-            Ok(_) => return Ok(()),
-            Err(Failure::Lost(error)) => error,
-            Err(failure) => match failure.into_error() {
-                ApiError::NotFound(_) => return Ok(()),
-                // Most likely another object has taken the name, so the original one no longer exists.
-                conflict @ ApiError::Conflict(_) => conflict,
-                other => return Err(other),
-            },
-        };
-        match self.read::<Value>(url).await {
-            Ok(None) => Ok(()),
-            Ok(Some(live)) if settle::is_another(&live, uid) => Ok(()),
-            Ok(Some(live)) if error.is_outage() && settle::is_going(&live) => Ok(()),
-            _ => Err(error),
-        }
-    }
-
-    async fn read<T: DeserializeOwned>(&self, url: &str) -> Result<Option<T>, ApiError> {
-        let request = Request::get(url)
-            .body(Vec::new())
-            .map_err(|error| ApiError::Rejected(error.to_string()))?;
-        match exchange(&self.client, request, self.timeout)
-            .await
-            .map_err(Failure::into_error)
-        {
-            Ok(object) => Ok(Some(object)),
-            Err(ApiError::NotFound(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    async fn send<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        content_type: &str,
-        body: &Value,
-    ) -> Result<T, Failure> {
-        let unsent = |error: String| Failure::Unsent(ApiError::Rejected(error));
-        let mut body = serde_json::to_string(body).map_err(|error| unsent(error.to_string()))?;
-        if content_type == APPLY {
-            body = escaped(&body);
-        }
-        let request = Request::builder()
-            .method(method)
-            .uri(path)
-            .header(http::header::CONTENT_TYPE, content_type)
-            .body(body.into_bytes())
-            .map_err(|error| unsent(error.to_string()))?;
-        let exchange = exchange(&self.client, request, self.timeout);
-        self.gate.pass(failpoint::pass(path, exchange)).await
     }
 }
 
@@ -618,8 +499,15 @@ fn typed_as<K: Resource + Serialize>(object: &K, kind: &K::DynamicType) -> Resul
 
 /// The object with its type, which the API server requires and typed structs may omit.
 fn typed<K: Serialize>(object: &K, api_version: &str, kind: &str) -> Result<Value, ApiError> {
-    let mut body =
-        serde_json::to_value(object).map_err(|error| ApiError::Rejected(error.to_string()))?;
+    with_type(serde_json::to_value(object), api_version, kind)
+}
+
+fn with_type(
+    body: serde_json::Result<Value>,
+    api_version: &str,
+    kind: &str,
+) -> Result<Value, ApiError> {
+    let mut body = body.map_err(|error| ApiError::Rejected(error.to_string()))?;
     let Some(fields) = body.as_object_mut() else {
         return Err(ApiError::Rejected("it is not an object".to_owned()));
     };

@@ -323,6 +323,11 @@ impl Triggers {
 
     /// For the Nodes of a member cluster.
     pub fn node(&self, cluster: &str) -> OnChange<Node> {
+        self.node_of_any_type(cluster)
+    }
+
+    /// As [`Self::node`], for a type with only some fields of a Node.
+    pub(crate) fn node_of_any_type<K>(&self, cluster: &str) -> OnChange<K> {
         let (queue, cluster) = (self.queues.clusters.clone(), cluster.to_owned());
         Arc::new(move |_| queue.add_after(cluster.clone(), NODE_DEBOUNCE))
     }

@@ -16,7 +16,7 @@ use windlass_component::owned::{Obstacle, OwnedObjects};
 use windlass_member::manifest::{Manifest, ManifestId};
 use windlass_status::transitions::Transition;
 
-use crate::evaluate::{Failure, Pass, View, evaluate};
+use crate::evaluate::{Failure, Pass, View, deployment, evaluate};
 use crate::events;
 use crate::metrics::Metrics;
 use crate::objects::{Deadline, Kind, objects_with};
@@ -146,8 +146,7 @@ impl Controller {
 
     fn own_deployment(&self, runtime: &Runtime) -> Option<Deployment> {
         let found = self.own(runtime, Kind::Deployment)?;
-        let json = serde_json::to_value(found).unwrap_or_default();
-        match serde_json::from_value(json) {
+        match deployment::read(found) {
             Ok(deployment) => Some(deployment),
             Err(error) => {
                 tracing::error!(%error, "the Deployment can't be read");

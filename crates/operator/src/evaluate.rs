@@ -51,7 +51,7 @@
 //! an observed generation. Otherwise, a stale condition would mark the change that fixes a failure as failed.
 
 mod conditions;
-mod deployment;
+pub(crate) mod deployment;
 
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::Deployment;

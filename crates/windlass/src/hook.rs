@@ -8,6 +8,7 @@ use std::time::Duration;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
+use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::{Writer, clock};
 use windlass_hub::installed;
@@ -122,12 +123,11 @@ async fn test(hub: &Writer) -> Result<(), Failure> {
 }
 
 async fn wait_for_end_of_pods(hub: &Writer, selector: &str) -> Result<(), Failure> {
-    let api: Api<Pod> = Api::namespaced(hub.client().clone(), HUB_NAMESPACE);
-    let has_ended = |pod: &Pod| {
+    let pods = ApiResource::erase::<Pod>(&());
+    let api = Api::namespaced_with(hub.client().clone(), HUB_NAMESPACE, &pods);
+    let has_ended = |pod: &DynamicObject| {
         matches!(
-            pod.status
-                .as_ref()
-                .and_then(|status| status.phase.as_deref()),
+            pod.data["status"]["phase"].as_str(),
             Some("Succeeded" | "Failed")
         )
     };

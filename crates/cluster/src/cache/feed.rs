@@ -12,20 +12,16 @@
 //! | does not end after its normal time | another list: the connection was dead for an unknown time |
 //! | continues from a version that the server no longer has (410) | another list |
 
-use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, pin_mut};
-use kube::runtime::watcher;
-use kube::{Api, Resource};
-use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 
-use super::Cache;
+use super::content::Content;
 use super::outage::Outage;
 use super::source::{Event, Failure, Sent, Source};
-use super::store::Listed;
+use super::store;
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
 
@@ -55,13 +51,15 @@ enum End {
     Stale(Option<ApiError>),
 }
 
-/// Watches forever.
-pub(super) async fn run<K>(cache: Cache<K>, api: Api<K>, config: watcher::Config)
-where
-    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-{
+/// Starts the task that watches until the cache is stopped.
+pub(super) fn start(name: &'static str, cache: &Arc<Content>, source: Source) {
+    let task = clock::spawn(name, run(Arc::clone(cache), source));
+    *cache.task.lock() = Some(task);
+}
+
+async fn run(cache: Arc<Content>, source: Source) {
     let mut feed = Feed {
-        source: Source::new(api, config),
+        source,
         cache,
         outage: Outage::default(),
         doubt: None,
@@ -74,27 +72,24 @@ where
     }
 }
 
-struct Feed<K> {
-    source: Source<K>,
-    cache: Cache<K>,
+struct Feed {
+    source: Source,
+    cache: Arc<Content>,
     outage: Outage,
     doubt: Option<Doubt>,
 }
 
-impl<K> Feed<K>
-where
-    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-{
+impl Feed {
     /// Replaces the content with a new list. Returns its version.
     async fn list(&mut self) -> Result<String, Failure> {
         self.cache.begin_list();
         let (mut rows, mut unreadable) = (Vec::new(), Vec::new());
         let mut from = None;
         let version = loop {
-            let page = self.source.page(from).await?;
+            let page = self.source.page(from, &*self.cache.kind).await?;
             for object in page.objects {
                 match object {
-                    Sent::Object(object) => rows.push(row(&self.cache, object)),
+                    Sent::Object(object) => rows.push(self.cache.row(object)),
                     Sent::Unreadable(object) => unreadable.push(object),
                 }
             }
@@ -133,7 +128,7 @@ where
 
     async fn watch(&mut self, version: &mut String) -> End {
         let began = clock::monotonic();
-        let events = match self.source.watch(version).await {
+        let events = match self.source.watch(version, &self.cache.kind).await {
             Ok(events) => events,
             Err(failure) => return ended(failure),
         };
@@ -165,20 +160,20 @@ where
         }
     }
 
-    fn take(&self, event: Event<K>, version: &mut String) {
+    fn take(&self, event: Event, version: &mut String) {
         let at = match event {
             Event::Put(Sent::Object(object)) => {
-                let at = object.meta().resource_version.clone();
-                self.cache.watched(object);
+                let at = object.metadata().resource_version.clone();
+                self.cache.put(object, store::Source::Watch);
                 at
             }
             Event::Put(Sent::Unreadable(object)) => {
                 let at = object.metadata.resource_version.clone();
-                self.cache.watched_unreadable(&object);
+                self.cache.put_unreadable(&object);
                 at
             }
             Event::Gone(object) => {
-                self.cache.watched_deletion(&*object);
+                self.cache.remove(&object.metadata);
                 object.metadata.resource_version
             }
             Event::Bookmark(at) => Some(at),
@@ -227,19 +222,6 @@ fn is_below(version: Option<&str>, known: &str) -> bool {
         (Some(version), Some(known)) => version < known,
         _ => true,
     }
-}
-
-/// One row of a list. If the cache already contains the object, the new copy is freed at once, so that listing a
-/// large kind again does not need twice the memory.
-fn row<K>(cache: &Cache<K>, object: K) -> Listed<K>
-where
-    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-{
-    let key = ObjectKey::of(&object);
-    if cache.has(&key, &object) {
-        return (key, None);
-    }
-    (key, Some(Arc::new(cache.trimmed(object))))
 }
 
 async fn expired(doubt: Option<&Doubt>) {

@@ -3,47 +3,18 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use futures::FutureExt;
-use futures::future::BoxFuture;
 use kube::runtime::watcher;
 use kube::{Api, Resource};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
+use super::content::Content;
 use super::{Cache, CacheOptions};
-
-/// A cache, without the type of its objects.
-trait AnyCache: Send + Sync {
-    fn synced(&self) -> BoxFuture<'_, ()>;
-    fn wait_reason(&self) -> Option<String>;
-    fn end(&self);
-}
-
-impl<K> AnyCache for Cache<K>
-where
-    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
-{
-    fn synced(&self) -> BoxFuture<'_, ()> {
-        self.wait_synced().boxed()
-    }
-
-    fn wait_reason(&self) -> Option<String> {
-        let reason = || {
-            self.last_error()
-                .unwrap_or_else(|| "not listed yet".to_owned())
-        };
-        (!self.is_synced()).then(reason)
-    }
-
-    fn end(&self) {
-        self.stop();
-    }
-}
 
 #[derive(Clone)]
 struct Entry {
     name: String,
-    cache: Arc<dyn AnyCache>,
+    cache: Arc<Content>,
     is_required: bool,
 }
 
@@ -75,7 +46,7 @@ impl CacheSet {
     where
         K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     {
-        self.push(name, Arc::new(cache.clone()), true);
+        self.push(name, Arc::clone(&cache.content), true);
         cache
     }
 
@@ -84,10 +55,10 @@ impl CacheSet {
     where
         K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     {
-        self.push(name, Arc::new(cache), false);
+        self.push(name, cache.content, false);
     }
 
-    fn push(&self, name: &str, cache: Arc<dyn AnyCache>, is_required: bool) {
+    fn push(&self, name: &str, cache: Arc<Content>, is_required: bool) {
         let name = name.to_owned();
         self.entries.lock().push(Entry {
             name,
@@ -101,7 +72,7 @@ impl CacheSet {
         let entries = self.entries.lock().clone();
         for entry in entries {
             if entry.is_required {
-                entry.cache.synced().await;
+                entry.cache.synced.wait_for(true).await;
             }
         }
     }
@@ -109,8 +80,13 @@ impl CacheSet {
     /// One line for each cache that lacks its first list, with the reason.
     #[must_use]
     pub fn unsynced(&self) -> Vec<String> {
-        let line = |entry: &Entry| Some(format!("{}: {}", entry.name, entry.cache.wait_reason()?));
-        self.entries.lock().iter().filter_map(line).collect()
+        let line = |entry: &Entry| match entry.cache.failure() {
+            Some(error) => format!("{}: {error}", entry.name),
+            None => format!("{}: not listed yet", entry.name),
+        };
+        let entries = self.entries.lock();
+        let unsynced = entries.iter().filter(|entry| !entry.cache.synced.get());
+        unsynced.map(line).collect()
     }
 
     /// Ends all watches.
@@ -118,12 +94,13 @@ impl CacheSet {
         self.entries
             .lock()
             .iter()
-            .for_each(|entry| entry.cache.end());
+            .for_each(|entry| entry.cache.stop());
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
     use k8s_openapi::api::core::v1::Secret;
 
     use super::*;
@@ -135,15 +112,15 @@ mod tests {
         let set = CacheSet::default();
         let (first, second) = (set.add("first", cache()), set.add("second", cache()));
         set.add_optional("optional", cache());
-        first.finish_list(Vec::new(), Vec::new());
+        first.content.finish_list(Vec::new(), Vec::new());
         let error = ApiError::Rejected("forbidden".to_owned());
-        second.failed(error.clone());
+        second.content.failed(error.clone());
         assert_eq!(
             set.unsynced(),
             [&format!("second: {error}"), "optional: not listed yet"]
         );
         assert_eq!(set.wait_synced().now_or_never(), None);
-        second.finish_list(Vec::new(), Vec::new());
+        second.content.finish_list(Vec::new(), Vec::new());
         assert_eq!(set.unsynced(), ["optional: not listed yet"]);
         assert_eq!(set.wait_synced().now_or_never(), Some(()));
     }

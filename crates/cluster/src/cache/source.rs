@@ -1,22 +1,20 @@
 //! The source of a cache: lists, watches, and the current version of the server. Objects are decoded one by one, so
 //! that an unreadable one does not affect the others.
 
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{AsyncBufReadExt, Stream, StreamExt};
 use http::HeaderValue;
 use http::header::ACCEPT_ENCODING;
+use kube::Client;
 use kube::api::{ListParams, WatchParams};
 use kube::core::{DynamicObject, ListMeta, PartialObjectMeta, Request, Status};
 use kube::runtime::watcher;
-use kube::{Api, Client, Resource};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
-use windlass_api::ObjectKey;
 
+use super::object::{Kind, Object, key_of};
 use super::{Unreadable, field};
 use crate::error::{ApiError, chain};
 
@@ -27,22 +25,22 @@ const WATCH_SECONDS: u32 = 290;
 pub(super) type Bare = PartialObjectMeta<DynamicObject>;
 
 /// An object in the form in which it was sent.
-pub(super) enum Sent<K> {
-    Object(K),
+pub(super) enum Sent {
+    Object(Arc<dyn Object>),
     Unreadable(Unreadable),
 }
 
 /// One page of a list.
-pub(super) struct Page<K> {
-    pub(super) objects: Vec<Sent<K>>,
+pub(super) struct Page {
+    pub(super) objects: Vec<Sent>,
     /// Where the next page begins; none after the last one.
     pub(super) next: Option<String>,
     pub(super) version: Option<String>,
 }
 
 /// An event of a watch.
-pub(super) enum Event<K> {
-    Put(Sent<K>),
+pub(super) enum Event {
+    Put(Sent),
     Gone(Box<Bare>),
     /// Nothing else has changed up to that version.
     Bookmark(String),
@@ -83,12 +81,12 @@ impl From<kube::Error> for Failure {
 }
 
 /// One kind on one server, limited by the selectors.
-pub(super) struct Source<K> {
+pub(super) struct Source {
     client: Client,
     request: Request,
     config: watcher::Config,
     of: Arc<What>,
-    kind: PhantomData<fn() -> K>,
+    only_metadata: bool,
 }
 
 /// The context for messages about unreadable objects.
@@ -99,9 +97,13 @@ struct What {
     is_secret: bool,
 }
 
-impl<K: Resource + DeserializeOwned> Source<K> {
-    pub(super) fn new(api: Api<K>, config: watcher::Config) -> Self {
-        let url = api.resource_url().to_owned();
+impl Source {
+    pub(super) fn new(
+        client: Client,
+        url: String,
+        config: watcher::Config,
+        only_metadata: bool,
+    ) -> Self {
         let resource = url.rsplit('/').next().unwrap_or_default().to_owned();
         Self {
             of: Arc::new(What {
@@ -109,9 +111,9 @@ impl<K: Resource + DeserializeOwned> Source<K> {
                 resource,
             }),
             request: Request::new(url),
-            client: api.into_client(),
+            client,
             config,
-            kind: PhantomData,
+            only_metadata,
         }
     }
 
@@ -126,7 +128,11 @@ impl<K: Resource + DeserializeOwned> Source<K> {
     }
 
     /// One page of a consistent list, which contains everything that was written before the request.
-    pub(super) async fn page(&self, from: Option<String>) -> Result<Page<K>, Failure> {
+    pub(super) async fn page(
+        &self,
+        from: Option<String>,
+        kind: &dyn Kind,
+    ) -> Result<Page, Failure> {
         let params = ListParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -134,11 +140,11 @@ impl<K: Resource + DeserializeOwned> Source<K> {
             continue_token: from,
             ..Default::default()
         };
-        let text = self.list(&params, K::metadata_api()).await?;
+        let text = self.list(&params, self.only_metadata).await?;
         let list: List =
             serde_json::from_str(&text).map_err(|error| ApiError::unreadable(&error))?;
         let objects = list.items.unwrap_or_default().into_iter();
-        let objects = objects.map(|object| read(object.get(), &self.of));
+        let objects = objects.map(|object| read(object.get(), kind, &self.of));
         let some = |text: Option<String>| text.filter(|text| !text.is_empty());
         Ok(Page {
             objects: objects.collect::<Result<_, _>>()?,
@@ -176,7 +182,8 @@ impl<K: Resource + DeserializeOwned> Source<K> {
     pub(super) async fn watch(
         &self,
         from: &str,
-    ) -> Result<impl Stream<Item = Result<Event<K>, Failure>> + use<K>, Failure> {
+        kind: &Arc<dyn Kind>,
+    ) -> Result<impl Stream<Item = Result<Event, Failure>> + use<>, Failure> {
         let params = WatchParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -184,7 +191,7 @@ impl<K: Resource + DeserializeOwned> Source<K> {
             bookmarks: self.config.bookmarks,
             ..Default::default()
         };
-        let request = if K::metadata_api() {
+        let request = if self.only_metadata {
             self.request.watch_metadata(&params, from)
         } else {
             self.request.watch(&params, from)
@@ -194,9 +201,9 @@ impl<K: Resource + DeserializeOwned> Source<K> {
         let plain = HeaderValue::from_static("identity");
         request.headers_mut().insert(ACCEPT_ENCODING, plain);
         let lines = self.client.request_stream(request).await?.lines();
-        let of = Arc::clone(&self.of);
+        let (kind, of) = (Arc::clone(kind), Arc::clone(&self.of));
         Ok(lines.map(move |line| match line {
-            Ok(line) => event(&line, &of),
+            Ok(line) => event(&line, &*kind, &of),
             Err(error) => Err(ApiError::transient(chain(&error)).into()),
         }))
     }
@@ -218,11 +225,11 @@ struct Line<'a> {
     object: &'a RawValue,
 }
 
-fn event<K: DeserializeOwned>(line: &str, of: &What) -> Result<Event<K>, Failure> {
+fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
     let line: Line = serde_json::from_str(line).map_err(|error| ApiError::unreadable(&error))?;
     let object = line.object.get();
     match line.type_ {
-        "ADDED" | "MODIFIED" => Ok(Event::Put(read(object, of)?)),
+        "ADDED" | "MODIFIED" => Ok(Event::Put(read(object, kind, of)?)),
         "DELETED" => Ok(Event::Gone(Box::new(bare(object)?))),
         "BOOKMARK" => {
             let version = bare(object)?.metadata.resource_version;
@@ -243,8 +250,8 @@ fn bare(text: &str) -> Result<Bare, ApiError> {
 }
 
 /// It is an error only if not even the object's identity can be read.
-fn read<K: DeserializeOwned>(text: &str, of: &What) -> Result<Sent<K>, ApiError> {
-    let error = match serde_json::from_str(text) {
+fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
+    let error = match kind.decode(text) {
         Ok(object) => return Ok(Sent::Object(object)),
         Err(error) => error,
     };
@@ -252,10 +259,7 @@ fn read<K: DeserializeOwned>(text: &str, of: &What) -> Result<Sent<K>, ApiError>
     metadata.managed_fields = None;
     Ok(Sent::Unreadable(Unreadable {
         resource: of.resource.clone(),
-        key: ObjectKey {
-            namespace: metadata.namespace.clone().unwrap_or_default(),
-            name: metadata.name.clone().unwrap_or_default(),
-        },
+        key: key_of(&metadata),
         metadata: Box::new(metadata),
         error: describe_error(text, &error, of.is_secret),
     }))
@@ -286,14 +290,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::CacheOptions;
 
-    #[derive(Debug, Deserialize)]
-    #[allow(dead_code, reason = "only whether it can be read counts")]
-    struct Sample {
-        spec: Spec,
-    }
+    type Sample = kube::core::Object<Spec, kube::core::NotUsed>;
 
-    #[derive(Debug, Deserialize)]
+    #[derive(Clone, Debug, Deserialize)]
     #[allow(dead_code, reason = "only whether it can be read counts")]
     struct Spec {
         #[serde(default)]
@@ -302,9 +303,16 @@ mod tests {
         numbers: Vec<u8>,
     }
 
-    #[derive(Debug, Deserialize)]
+    #[derive(Clone, Debug, Deserialize)]
     enum Word {
         Known,
+    }
+
+    fn read<K>(text: &str, of: &What) -> Result<Sent, ApiError>
+    where
+        CacheOptions<K>: Kind,
+    {
+        super::read(text, &CacheOptions::<K>::default(), of)
     }
 
     fn of(resource: &str) -> What {

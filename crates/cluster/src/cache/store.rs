@@ -13,10 +13,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::{Resource, ResourceExt};
+use kube::Resource;
 use windlass_api::ObjectKey;
 
-use super::{Change, Index, Unreadable};
+use super::Unreadable;
+use super::object::{Delta, Kind, Object, key_of};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;
@@ -31,11 +32,11 @@ pub(super) enum Source {
 }
 
 /// One row of a list; no object if the cache already had exactly this state when the row arrived.
-pub(super) type Listed<K> = (ObjectKey, Option<Arc<K>>);
+pub(super) type Listed = (ObjectKey, Option<Arc<dyn Object>>);
 
 /// The changes by a list.
-pub(super) struct ListOutcome<K> {
-    pub(super) changes: Vec<Change<K>>,
+pub(super) struct ListOutcome {
+    pub(super) changes: Vec<Delta>,
     /// Objects that the list lacks, and that this process wrote during the list. They may have been created after it
     /// or deleted before it. If they exist, the watch will report them.
     pub(super) doubtful: Vec<ObjectKey>,
@@ -44,9 +45,10 @@ pub(super) struct ListOutcome<K> {
 }
 
 /// See the module.
-pub(super) struct Store<K> {
-    objects: BTreeMap<Arc<ObjectKey>, Entry<K>>,
-    index_of: Vec<Index<K>>,
+pub(super) struct Store {
+    objects: BTreeMap<Arc<ObjectKey>, Entry>,
+    kind: Arc<dyn Kind>,
+    index_names: Vec<&'static str>,
     indexes: Vec<HashMap<Box<str>, Keys>>,
     tombstones: Tombstones,
     unreadable: BTreeMap<ObjectKey, Unreadable>,
@@ -93,18 +95,19 @@ impl Keys {
     }
 }
 
-struct Entry<K> {
-    object: Arc<K>,
+struct Entry {
+    object: Arc<dyn Object>,
     /// The epoch in which an own write was added that the watch has not reported yet.
     pending: Option<u64>,
 }
 
-impl<K: Resource> Store<K> {
-    pub(super) fn new(index_of: Vec<Index<K>>) -> Self {
+impl Store {
+    pub(super) fn new(kind: Arc<dyn Kind>, index_names: Vec<&'static str>) -> Self {
         Self {
             objects: BTreeMap::new(),
-            indexes: index_of.iter().map(|_| HashMap::new()).collect(),
-            index_of,
+            indexes: index_names.iter().map(|_| HashMap::new()).collect(),
+            kind,
+            index_names,
             tombstones: Tombstones::default(),
             unreadable: BTreeMap::new(),
             epoch: 0,
@@ -115,15 +118,16 @@ impl<K: Resource> Store<K> {
         self.objects.len()
     }
 
-    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
+    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<dyn Object>> {
         self.objects.get(key).map(|entry| Arc::clone(&entry.object))
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<K>> {
-        self.objects.values().map(|entry| &entry.object)
+    pub(super) fn list(&self) -> Vec<Arc<dyn Object>> {
+        let entries = self.objects.values();
+        entries.map(|entry| Arc::clone(&entry.object)).collect()
     }
 
-    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
+    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<dyn Object>> {
         self.objects
             .range::<ObjectKey, _>(&ObjectKey::namespaced(namespace, "")..)
             .take_while(|(key, _)| key.namespace == namespace)
@@ -132,8 +136,8 @@ impl<K: Resource> Store<K> {
     }
 
     /// None if there is no such index.
-    pub(super) fn by_index(&self, index: &str, value: &str) -> Option<Vec<Arc<K>>> {
-        let position = self.index_of.iter().position(|known| known.name == index)?;
+    pub(super) fn by_index(&self, index: &str, value: &str) -> Option<Vec<Arc<dyn Object>>> {
+        let position = self.index_names.iter().position(|name| *name == index)?;
         let keys = self.indexes[position].get(value);
         Some(
             keys.into_iter()
@@ -144,14 +148,14 @@ impl<K: Resource> Store<K> {
     }
 
     /// Whether the cache contains exactly this state of this object.
-    pub(super) fn has(&self, key: &ObjectKey, object: &K) -> bool {
+    pub(super) fn has(&self, key: &ObjectKey, object: &dyn Object) -> bool {
         self.objects
             .get(key)
             .is_some_and(|entry| same_state(&*entry.object, object))
     }
 
-    pub(super) fn unreadable(&self) -> impl Iterator<Item = &Unreadable> {
-        self.unreadable.values()
+    pub(super) fn unreadable(&self) -> Vec<Unreadable> {
+        self.unreadable.values().cloned().collect()
     }
 
     pub(super) fn is_unreadable(&self, key: &ObjectKey) -> bool {
@@ -162,7 +166,8 @@ impl<K: Resource> Store<K> {
     pub(super) fn put_unreadable(&mut self, object: &Unreadable) -> bool {
         let at = version_of(&object.metadata);
         let known = self.objects.get(&object.key).filter(|entry| {
-            entry.object.meta().uid == object.metadata.uid && version(&*entry.object) >= at
+            entry.object.metadata().uid == object.metadata.uid
+                && stored_version(&*entry.object) >= at
         });
         let noted = self.unreadable.get(&object.key).is_some_and(|noted| {
             noted.metadata.resource_version == object.metadata.resource_version
@@ -184,17 +189,21 @@ impl<K: Resource> Store<K> {
     }
 
     /// Adds an object. None if that changes nothing.
-    pub(super) fn apply(&mut self, object: Arc<K>, source: Source) -> Option<Change<K>> {
-        let key = ObjectKey::of(&*object);
+    pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: Source) -> Option<Delta> {
+        let key = key_of(object.metadata());
         if source == Source::Own && is_gone(&*object) {
-            return self.remove(&key, object.meta().uid.as_deref(), version(&*object));
+            return self.remove(
+                &key,
+                object.metadata().uid.as_deref(),
+                stored_version(&*object),
+            );
         }
         if !self.tombstones.lets_through(&*object) {
             return None;
         }
         let pending = (source == Source::Own).then_some(self.epoch);
         if let Some(noted) = self.unreadable.get(&key) {
-            if version(&*object) <= version_of(&noted.metadata) {
+            if stored_version(&*object) <= version_of(&noted.metadata) {
                 return None;
             }
             self.unreadable.remove(&key);
@@ -217,7 +226,7 @@ impl<K: Resource> Store<K> {
         key: &ObjectKey,
         uid: Option<&str>,
         at: Option<u64>,
-    ) -> Option<Change<K>> {
+    ) -> Option<Delta> {
         self.tombstones.dig(uid, at, self.epoch);
         let is_it = |noted: &Unreadable| uid.is_none() || noted.metadata.uid.as_deref() == uid;
         if self.unreadable.get(key).is_some_and(is_it) {
@@ -226,8 +235,9 @@ impl<K: Resource> Store<K> {
         let entry = self.objects.get(key)?;
         // Another object may have taken the name. An object that has left the selector's view may have been written
         // since, and be in view again.
-        let another = uid.is_some() && entry.object.meta().uid.as_deref() != uid;
-        let written_since = entry.pending.is_some() && at.is_some() && version(&*entry.object) > at;
+        let another = uid.is_some() && entry.object.metadata().uid.as_deref() != uid;
+        let written_since =
+            entry.pending.is_some() && at.is_some() && stored_version(&*entry.object) > at;
         if another || written_since {
             return None;
         }
@@ -242,9 +252,9 @@ impl<K: Resource> Store<K> {
     /// Replaces the content with a complete list, except for own writes after its start.
     pub(super) fn finish_list(
         &mut self,
-        listed: Vec<Listed<K>>,
+        listed: Vec<Listed>,
         unreadable: Vec<Unreadable>,
-    ) -> ListOutcome<K> {
+    ) -> ListOutcome {
         let mut changes = Vec::new();
         let mut keys = HashSet::with_capacity(listed.len());
         let mut newest = None;
@@ -254,7 +264,7 @@ impl<K: Resource> Store<K> {
             newest = newest.max(version_of(&object.metadata));
             // The last readable state stays if it belongs to the same object.
             let entry = self.objects.get(&object.key);
-            if entry.is_some_and(|entry| entry.object.meta().uid == object.metadata.uid) {
+            if entry.is_some_and(|entry| entry.object.metadata().uid == object.metadata.uid) {
                 keys.insert(object.key.clone());
             }
             let version = &object.metadata.resource_version;
@@ -267,7 +277,7 @@ impl<K: Resource> Store<K> {
         for (key, object) in listed {
             match object {
                 Some(object) => {
-                    newest = newest.max(version(&*object));
+                    newest = newest.max(stored_version(&*object));
                     changes.extend(self.apply_listed(key.clone(), object));
                 }
                 None => newest = newest.max(self.confirm(&key)),
@@ -278,14 +288,14 @@ impl<K: Resource> Store<K> {
         let mut gone = Vec::new();
         let missing = |(key, _): &(&Arc<ObjectKey>, _)| !keys.contains(&***key);
         for (key, entry) in self.objects.iter().filter(missing) {
-            let newer_than_list = version(&*entry.object) > newest || newest.is_none();
+            let newer_than_list = stored_version(&*entry.object) > newest || newest.is_none();
             if entry.pending == Some(self.epoch) && newer_than_list {
                 doubtful.push(ObjectKey::clone(key));
             } else {
-                let at_the_earliest = newest.max(version(&*entry.object));
+                let at_the_earliest = newest.max(stored_version(&*entry.object));
                 gone.push((
                     Arc::clone(key),
-                    entry.object.meta().uid.clone(),
+                    entry.object.metadata().uid.clone(),
                     at_the_earliest,
                 ));
             }
@@ -301,7 +311,7 @@ impl<K: Resource> Store<K> {
         }
     }
 
-    fn apply_listed(&mut self, key: ObjectKey, object: Arc<K>) -> Option<Change<K>> {
+    fn apply_listed(&mut self, key: ObjectKey, object: Arc<dyn Object>) -> Option<Delta> {
         if !self.tombstones.lets_through_listed(&*object, self.epoch) {
             return None;
         }
@@ -324,16 +334,16 @@ impl<K: Resource> Store<K> {
         let entry = self.objects.get_mut(key)?;
         if entry.pending != Some(epoch) {
             entry.pending = None;
-            return version(&*entry.object);
+            return stored_version(&*entry.object);
         }
         None
     }
 
-    fn put(&mut self, key: ObjectKey, object: Arc<K>, pending: Option<u64>) -> Change<K> {
+    fn put(&mut self, key: ObjectKey, object: Arc<dyn Object>, pending: Option<u64>) -> Delta {
         let old = self.drop_entry(&key).and_then(|change| change.old);
         let shared = Arc::new(key.clone());
-        for (index, map) in self.index_of.iter().zip(&mut self.indexes) {
-            for value in (index.values)(&object) {
+        for (position, map) in self.indexes.iter_mut().enumerate() {
+            for value in self.kind.index_values(position, &*object) {
                 map.entry(value.into_boxed_str())
                     .and_modify(|keys| keys.insert(&shared))
                     .or_insert_with(|| Keys::One(Arc::clone(&shared)));
@@ -346,18 +356,17 @@ impl<K: Resource> Store<K> {
                 pending,
             },
         );
-        Change {
+        Delta {
             key,
             old,
             new: Some(object),
-            initial: false,
         }
     }
 
-    fn drop_entry(&mut self, key: &ObjectKey) -> Option<Change<K>> {
+    fn drop_entry(&mut self, key: &ObjectKey) -> Option<Delta> {
         let entry = self.objects.remove(key)?;
-        for (index, map) in self.index_of.iter().zip(&mut self.indexes) {
-            for value in (index.values)(&entry.object) {
+        for (position, map) in self.indexes.iter_mut().enumerate() {
+            for value in self.kind.index_values(position, &*entry.object) {
                 if let Some(keys) = map.get_mut(value.as_str())
                     && keys.remove(key)
                 {
@@ -365,11 +374,10 @@ impl<K: Resource> Store<K> {
                 }
             }
         }
-        Some(Change {
+        Some(Delta {
             key: key.clone(),
             old: Some(entry.object),
             new: None,
-            initial: false,
         })
     }
 }
@@ -406,17 +414,16 @@ impl Tombstones {
         }
     }
 
-    fn lets_through<K: Resource>(&mut self, object: &K) -> bool {
+    fn lets_through(&mut self, object: &dyn Object) -> bool {
         let Some((uid, tombstone)) = object
-            .meta()
+            .metadata()
             .uid
             .as_ref()
             .and_then(|uid| self.by_uid.get_key_value(uid))
         else {
             return true;
         };
-        let newer =
-            matches!((version(object), tombstone.at), (Some(version), Some(at)) if version > at);
+        let newer = matches!((stored_version(object), tombstone.at), (Some(version), Some(at)) if version > at);
         if newer {
             let uid = uid.clone();
             self.by_uid.remove(&uid);
@@ -425,8 +432,8 @@ impl Tombstones {
     }
 
     /// A list overrides what was recorded before it started.
-    fn lets_through_listed<K: Resource>(&mut self, object: &K, epoch: u64) -> bool {
-        if let Some(uid) = &object.meta().uid
+    fn lets_through_listed(&mut self, object: &dyn Object, epoch: u64) -> bool {
+        if let Some(uid) = &object.metadata().uid
             && self
                 .by_uid
                 .get(uid)
@@ -444,25 +451,30 @@ pub fn version<K: Resource>(object: &K) -> Option<u64> {
     version_of(object.meta())
 }
 
-fn version_of(metadata: &ObjectMeta) -> Option<u64> {
+fn stored_version(object: &dyn Object) -> Option<u64> {
+    version_of(object.metadata())
+}
+
+pub(super) fn version_of(metadata: &ObjectMeta) -> Option<u64> {
     metadata.resource_version.as_deref()?.parse().ok()
 }
 
-fn is_newer<K: Resource>(old: &K, new: &K) -> bool {
-    match (version(old), version(new)) {
+fn is_newer(old: &dyn Object, new: &dyn Object) -> bool {
+    match (stored_version(old), stored_version(new)) {
         (Some(old), Some(new)) => new > old,
-        _ => old.meta().resource_version != new.meta().resource_version,
+        _ => old.metadata().resource_version != new.metadata().resource_version,
     }
 }
 
-fn same_state<K: Resource>(a: &K, b: &K) -> bool {
-    a.meta().resource_version == b.meta().resource_version && a.meta().uid == b.meta().uid
+fn same_state(a: &dyn Object, b: &dyn Object) -> bool {
+    a.metadata().resource_version == b.metadata().resource_version
+        && a.metadata().uid == b.metadata().uid
 }
 
 /// Whether the answer to a write shows the last state of an object: it is being deleted, and nothing blocks that.
-fn is_gone<K: Resource>(object: &K) -> bool {
-    let meta = object.meta();
+fn is_gone(object: &dyn Object) -> bool {
+    let meta = object.metadata();
     meta.deletion_timestamp.is_some()
         && meta.deletion_grace_period_seconds == Some(0)
-        && object.finalizers().is_empty()
+        && meta.finalizers.as_ref().is_none_or(Vec::is_empty)
 }

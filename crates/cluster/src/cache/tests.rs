@@ -1,6 +1,19 @@
 use super::*;
 use k8s_openapi::api::core::v1::ConfigMap;
+use parking_lot::Mutex;
 use serde_json::json;
+
+/// What the feed does with the events of a watch.
+impl Cache<ConfigMap> {
+    fn watched(&self, object: ConfigMap) {
+        self.content
+            .put(trimmed(object, None), store::Source::Watch);
+    }
+
+    fn watched_deletion(&self, object: &ConfigMap) {
+        self.content.remove(&object.metadata);
+    }
+}
 
 fn object(name: &str, uid: &str, version: u64, team: &str) -> ConfigMap {
     serde_json::from_value(json!({
@@ -55,17 +68,13 @@ impl Fixture {
         objects: Vec<ConfigMap>,
         meanwhile: impl FnOnce(&Cache<ConfigMap>),
     ) -> Vec<ObjectKey> {
-        self.cache.begin_list();
+        self.cache.content.begin_list();
         let rows = objects
             .into_iter()
-            .map(|object| {
-                let key = ObjectKey::of(&object);
-                let known = self.cache.has(&key, &object);
-                (key, (!known).then(|| Arc::new(self.cache.trimmed(object))))
-            })
+            .map(|object| self.cache.content.row(trimmed(object, None)))
             .collect();
         meanwhile(&self.cache);
-        self.cache.finish_list(rows, Vec::new())
+        self.cache.content.finish_list(rows, Vec::new())
     }
 
     fn names(&self) -> Vec<String> {
@@ -125,9 +134,10 @@ fn whoever_is_told_of_a_list_sees_all_of_it() {
     };
     let cache = Cache::detached("test", options);
     *cell.lock() = Some(cache.clone());
-    cache.begin_list();
-    let rows = ["a", "b", "c"].map(|name| (key(name), Some(Arc::new(object(name, name, 1, "x")))));
-    cache.finish_list(rows.into(), Vec::new());
+    cache.content.begin_list();
+    let rows =
+        ["a", "b", "c"].map(|name| (key(name), Some(trimmed(object(name, name, 1, "x"), None))));
+    cache.content.finish_list(rows.into(), Vec::new());
     assert_eq!(*seen.lock(), [3, 3, 3]);
 }
 
@@ -244,11 +254,11 @@ fn a_list_that_began_before_our_write_does_not_undo_it() {
     assert_eq!(f.cache.by_index("team", "y").len(), 1);
     assert_eq!(doubtful, [key("b")]);
     assert!(
-        f.cache.any_pending(&doubtful),
+        f.cache.content.any_pending(&doubtful),
         "the watch has not shown it yet"
     );
     f.cache.watched(object("b", "2", 9, "x"));
-    assert!(!f.cache.any_pending(&doubtful));
+    assert!(!f.cache.content.any_pending(&doubtful));
 }
 
 #[test]

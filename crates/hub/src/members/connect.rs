@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod, Secret};
+use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::Mutex;
@@ -13,7 +13,7 @@ use windlass_member::{Member, MemberOptions, credentials};
 use windlass_status::digest::Digest;
 
 use super::status::Endpoint;
-use super::usage::{trim_node, trim_pod};
+use super::workload::{NodeResources, PodRequests};
 use super::{Connection, Liveness, Members};
 use crate::heartbeat::KnownSince;
 
@@ -89,12 +89,12 @@ impl Members {
             member.act_for(hub);
         }
         let nodes = CacheOptions {
-            trim: Some(trim_node as fn(&mut Node)),
-            on_change: self.world.triggers.node(name),
+            trim: Some(NodeResources::trim),
+            on_change: self.world.triggers.node_of_any_type(name),
             ..Default::default()
         };
         let pods = CacheOptions {
-            trim: Some(trim_pod as fn(&mut Pod)),
+            trim: Some(PodRequests::trim),
             ..Default::default()
         };
         let running = watcher::Config::default()

@@ -7,7 +7,7 @@ use windlass_api::member::MemberCluster;
 use windlass_cluster::clock::{self};
 
 use super::status::{Collection, Credentials, Facts};
-use super::usage::Usage;
+use super::workload;
 use super::{Connection, Members, pull};
 
 /// With up to this many clusters, each heartbeat is written every 60 s; with more, less often.
@@ -108,13 +108,8 @@ impl Members {
             endpoint: connection.endpoint.clone(),
             collection,
             version: state.version,
-            usage: known.then(|| {
-                let (nodes, pods) = (connection.nodes.list(), connection.pods.list());
-                Usage::of(
-                    nodes.iter().map(|node| &**node),
-                    pods.iter().map(|pod| &**pod),
-                )
-            }),
+            usage: known
+                .then(|| workload::usage(&connection.nodes.list(), &connection.pods.list())),
             heartbeat_every,
             is_settled: state
                 .known_since

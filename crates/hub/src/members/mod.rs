@@ -17,6 +17,7 @@ pub mod profiles;
 pub mod pull;
 pub mod status;
 pub mod usage;
+mod workload;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -24,7 +25,6 @@ use std::time::Duration;
 
 use dashmap::{DashMap, DashSet};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Opts, Registry};
@@ -98,8 +98,8 @@ struct Connection {
     secret: Digest,
     expires: Option<Timestamp>,
     endpoint: Option<Endpoint>,
-    nodes: Cache<Node>,
-    pods: Cache<Pod>,
+    nodes: Cache<workload::NodeResources>,
+    pods: Cache<workload::PodRequests>,
     state: Arc<Mutex<Liveness>>,
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Container, Node, NodeStatus, Pod, PodSpec};
+use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use windlass_scheduler::quantity;
 
@@ -10,6 +10,9 @@ use windlass_scheduler::quantity;
 const TRACKED: [&str; 2] = ["cpu", "memory"];
 /// Changes of the available resources up to this percentage are not worth a write.
 const NOISE: i128 = 5;
+
+/// Quantities by the name of their resource.
+pub(super) type Amounts = BTreeMap<String, Quantity>;
 
 /// The resources of a cluster and the requests of its pods, in thousandths.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,24 +35,30 @@ impl Usage {
     ) -> Self {
         let mut usage = Self::default();
         for node in nodes {
-            usage.nodes += 1;
-            let Some(status) = &node.status else { continue };
-            add(&mut usage.capacity, status.capacity.as_ref());
-            add(&mut usage.allocatable, status.allocatable.as_ref());
+            let status = node.status.as_ref();
+            usage.add_node(
+                status.and_then(|status| status.capacity.as_ref()),
+                status.and_then(|status| status.allocatable.as_ref()),
+            );
         }
-        for pod in pods {
-            let Some(spec) = &pod.spec else { continue };
-            for container in &spec.containers {
-                add(
-                    &mut usage.requested,
-                    container
-                        .resources
-                        .as_ref()
-                        .and_then(|r| r.requests.as_ref()),
-                );
-            }
+        for container in pods
+            .flat_map(|pod| &pod.spec)
+            .flat_map(|spec| &spec.containers)
+        {
+            let resources = container.resources.as_ref();
+            usage.add_requests(resources.and_then(|resources| resources.requests.as_ref()));
         }
         usage
+    }
+
+    pub(super) fn add_node(&mut self, capacity: Option<&Amounts>, allocatable: Option<&Amounts>) {
+        self.nodes += 1;
+        add(&mut self.capacity, capacity);
+        add(&mut self.allocatable, allocatable);
+    }
+
+    pub(super) fn add_requests(&mut self, requests: Option<&Amounts>) {
+        add(&mut self.requested, requests);
     }
 
     /// What pods have not requested.
@@ -65,7 +74,7 @@ impl Usage {
     }
 }
 
-fn add(total: &mut BTreeMap<String, i128>, amounts: Option<&BTreeMap<String, Quantity>>) {
+fn add(total: &mut BTreeMap<String, i128>, amounts: Option<&Amounts>) {
     for name in TRACKED {
         if let Some(amount) = amounts
             .and_then(|amounts| amounts.get(name))
@@ -105,39 +114,6 @@ pub fn written(name: &str, thousandths: i128) -> Quantity {
         return Quantity((thousandths / 1000).to_string());
     }
     Quantity(format!("{thousandths}m"))
-}
-
-/// Keeps only the parts of a node that the sums need.
-pub(super) fn trim_node(node: &mut Node) {
-    node.spec = None;
-    node.metadata.annotations = None;
-    if let Some(status) = &mut node.status {
-        let (capacity, allocatable) = (status.capacity.take(), status.allocatable.take());
-        *status = NodeStatus {
-            capacity,
-            allocatable,
-            ..Default::default()
-        };
-    }
-}
-
-/// Keeps only the parts of a pod that the sums need.
-pub(super) fn trim_pod(pod: &mut Pod) {
-    pod.status = None;
-    pod.metadata.annotations = None;
-    pod.metadata.labels = None;
-    pod.metadata.owner_references = None;
-    let Some(spec) = &mut pod.spec else { return };
-    let containers = std::mem::take(&mut spec.containers);
-    *spec = PodSpec::default();
-    spec.containers = containers
-        .into_iter()
-        .map(|container| Container {
-            name: container.name,
-            resources: container.resources,
-            ..Default::default()
-        })
-        .collect();
 }
 
 #[cfg(test)]

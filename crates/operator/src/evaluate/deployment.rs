@@ -1,6 +1,9 @@
 //! Reads the state of a Deployment.
 
-use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
+use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition, DeploymentSpec};
+use k8s_openapi::api::core::v1::{Container, PodSpec};
+use kube::core::DynamicObject;
+use serde::Deserialize;
 
 use crate::objects::CONTAINER;
 
@@ -81,6 +84,34 @@ impl<'a> Observed<'a> {
     }
 }
 
+/// Decodes only the fields that this module reads. The decoder of a whole Deployment is most of a crate's code.
+pub fn read(object: DynamicObject) -> serde_json::Result<Deployment> {
+    let given = &object.data["spec"];
+    let mut containers = Vec::new();
+    let listed = given["template"]["spec"]["containers"].as_array();
+    for container in listed.into_iter().flatten() {
+        containers.push(Container {
+            name: Deserialize::deserialize(&container["name"])?,
+            image: Deserialize::deserialize(&container["image"])?,
+            ..Container::default()
+        });
+    }
+    let mut spec = DeploymentSpec {
+        replicas: Deserialize::deserialize(&given["replicas"])?,
+        paused: Deserialize::deserialize(&given["paused"])?,
+        ..DeploymentSpec::default()
+    };
+    spec.template.spec = Some(PodSpec {
+        containers,
+        ..PodSpec::default()
+    });
+    Ok(Deployment {
+        status: Deserialize::deserialize(&object.data["status"])?,
+        spec: Some(spec),
+        metadata: object.metadata,
+    })
+}
+
 fn message(condition: &DeploymentCondition) -> &str {
     condition.message.as_deref().unwrap_or_default()
 }
@@ -90,4 +121,29 @@ pub fn image(deployment: &Deployment) -> Option<String> {
     let template = &deployment.spec.as_ref()?.template;
     let mut containers = template.spec.as_ref()?.containers.iter();
     containers.find(|one| one.name == CONTAINER)?.image.clone()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_decoded_fields_say_the_same_as_the_whole_deployment() {
+        let containers =
+            json!([{"name": "proxy"}, {"name": CONTAINER, "image": "i:1", "args": ["a"]}]);
+        let failure = json!({"type": "ReplicaFailure", "status": "True", "message": "quota"});
+        for object in [
+            json!({"metadata": {}}),
+            json!({"metadata": {"generation": 2},
+                "spec": {"replicas": 3, "paused": true, "template": {"spec": {"containers": containers}}},
+                "status": {"observedGeneration": 1, "readyReplicas": 2, "conditions": [failure]}}),
+        ] {
+            let part = read(serde_json::from_value(object.clone()).unwrap()).unwrap();
+            let whole: Deployment = serde_json::from_value(object).unwrap();
+            assert_eq!(Observed::of(&part), Observed::of(&whole));
+            assert_eq!(image(&part), image(&whole));
+        }
+    }
 }

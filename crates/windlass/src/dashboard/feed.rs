@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use http::{Request, Response, StatusCode};
 use kube::client::Body;
 use kube::runtime::watcher;
@@ -18,7 +20,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Notify, watch};
 use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::{Cache, CacheOptions, Index};
+use windlass_cluster::{ApiError, Cache, CacheOptions, Index, Unreadable};
 
 use super::viewer::Viewer;
 
@@ -40,6 +42,76 @@ pub trait Watched: Resource + Clone + Debug + DeserializeOwned + Send + Sync + '
     }
 }
 
+/// A [`Cache`] of any kind. With it, feeds and checks are compiled once and not per kind.
+pub trait AnyCache: Any + Send + Sync {
+    fn is_synced(&self) -> bool;
+    fn failure(&self) -> Option<ApiError>;
+    fn unreadable(&self) -> Vec<Unreadable>;
+    fn wait_synced(&self) -> BoxFuture<'_, ()>;
+    fn wait_failing(&self, is_failing: bool) -> BoxFuture<'_, ()>;
+    fn stop(&self);
+}
+
+impl<K: Watched> AnyCache for Cache<K> {
+    fn is_synced(&self) -> bool {
+        self.is_synced()
+    }
+
+    fn failure(&self) -> Option<ApiError> {
+        self.failure()
+    }
+
+    fn unreadable(&self) -> Vec<Unreadable> {
+        self.unreadable()
+    }
+
+    fn wait_synced(&self) -> BoxFuture<'_, ()> {
+        self.wait_synced().boxed()
+    }
+
+    fn wait_failing(&self, is_failing: bool) -> BoxFuture<'_, ()> {
+        self.wait_failing(is_failing).boxed()
+    }
+
+    fn stop(&self) {
+        self.stop();
+    }
+}
+
+/// The objects that a feed can watch.
+pub trait Collection: Sync {
+    fn url(&self, client: Client) -> String;
+    fn watch(
+        &self,
+        client: Client,
+        config: watcher::Config,
+        changed: Arc<Notify>,
+    ) -> Arc<dyn AnyCache>;
+}
+
+impl<K: Watched> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
+    fn url(&self, client: Client) -> String {
+        self(client).resource_url().to_owned()
+    }
+
+    fn watch(
+        &self,
+        client: Client,
+        config: watcher::Config,
+        changed: Arc<Notify>,
+    ) -> Arc<dyn AnyCache> {
+        let options = CacheOptions {
+            indexes: vec![Index {
+                name: BY_PARENT,
+                values: |object: &K| object.parent().into_iter().collect(),
+            }],
+            trim: Some(K::trim),
+            on_change: Arc::new(move |_| changed.notify_one()),
+        };
+        Arc::new(Cache::start("dashboard", self(client), config, options))
+    }
+}
+
 /// What a feed watches. All users who can list it get the same answer from the API server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Source {
@@ -48,23 +120,24 @@ pub struct Source {
     pub fields: Option<String>,
 }
 
+impl Source {
+    /// The plural of the kind.
+    pub fn resource(&self) -> String {
+        self.url.rsplit('/').next().unwrap_or_default().to_owned()
+    }
+}
+
 /// A page's use of a feed.
 pub struct Subscription {
-    cache: Arc<dyn Any + Send + Sync>,
+    pub cache: Arc<dyn AnyCache>,
     /// Changes with the content and with the state of the watch. No two feeds of a process have the same version.
     pub version: watch::Receiver<u64>,
     /// The feed uses this viewer's credentials only while the subscription exists.
     _lent: Arc<Client>,
 }
 
-impl Subscription {
-    pub fn cache<K: Watched>(&self) -> Option<Cache<K>> {
-        self.cache.downcast_ref().cloned()
-    }
-}
-
 struct Feed {
-    cache: Arc<dyn Any + Send + Sync>,
+    cache: Arc<dyn AnyCache>,
     version: watch::Sender<u64>,
     clients: watch::Sender<Vec<Weak<Client>>>,
 }
@@ -86,25 +159,23 @@ impl Feeds {
     }
 
     /// Whether a feed exists, and its watch works.
-    pub fn works<K: Watched>(&self, source: &Source) -> bool {
+    pub fn works(&self, source: &Source) -> bool {
         let running = self.running.lock();
-        let cache = running
-            .get(source)
-            .and_then(|feed| feed.cache.downcast_ref::<Cache<K>>());
+        let cache = running.get(source).map(|feed| &feed.cache);
         cache.is_some_and(|cache| cache.is_synced() && cache.failure().is_none())
     }
 
     /// Joins a feed, and starts it if necessary.
-    pub fn subscribe<K: Watched>(
+    pub fn subscribe(
         self: &Arc<Self>,
         source: &Source,
-        api: impl FnOnce(Client) -> Api<K>,
+        collection: &dyn Collection,
         viewer: &Viewer,
     ) -> Subscription {
         let mut running = self.running.lock();
         let feed = running
             .entry(source.clone())
-            .or_insert_with(|| self.start(source, api));
+            .or_insert_with(|| self.start(source, collection));
         let lent = Arc::new(viewer.client.clone());
         feed.clients.send_modify(|clients| {
             clients.retain(|client| client.strong_count() > 0);
@@ -117,38 +188,22 @@ impl Feeds {
         }
     }
 
-    fn start<K: Watched>(
-        self: &Arc<Self>,
-        source: &Source,
-        api: impl FnOnce(Client) -> Api<K>,
-    ) -> Feed {
+    fn start(self: &Arc<Self>, source: &Source, collection: &dyn Collection) -> Feed {
         let (clients, lenders) = watch::channel(Vec::new());
         let service = tower::service_fn(move |request| send(request, lenders.clone()));
         let changed = Arc::new(Notify::new());
-        let notifier = Arc::clone(&changed);
-        let options = CacheOptions {
-            indexes: vec![Index {
-                name: BY_PARENT,
-                values: |object: &K| object.parent().into_iter().collect(),
-            }],
-            trim: Some(K::trim),
-            on_change: Arc::new(move |_| notifier.notify_one()),
-        };
         let config = watcher::Config {
             field_selector: source.fields.clone(),
             ..watcher::Config::default()
         };
-        let cache = Cache::start(
-            "dashboard",
-            api(Client::new(service, "default")),
-            config,
-            options,
-        );
+        let client = Client::new(service, "default");
+        let cache = collection.watch(client, config, Arc::clone(&changed));
         let version = watch::Sender::new(self.next_version());
-        let task = Arc::clone(self).run(source.clone(), cache.clone(), changed, version.clone());
+        let task =
+            Arc::clone(self).run(source.clone(), Arc::clone(&cache), changed, version.clone());
         clock::spawn("dashboard feed", task);
         Feed {
-            cache: Arc::new(cache),
+            cache,
             version,
             clients,
         }
@@ -158,26 +213,21 @@ impl Feeds {
         self.versions.fetch_add(1, Ordering::Relaxed)
     }
 
-    async fn run<K: Watched>(
+    async fn run(
         self: Arc<Self>,
         source: Source,
-        cache: Cache<K>,
+        cache: Arc<dyn AnyCache>,
         changed: Arc<Notify>,
         version: watch::Sender<u64>,
     ) {
         tokio::select! {
             biased;
             () = self.abandoned(&source, &version) => cache.stop(),
-            () = self.publish(&cache, &changed, &version) => {}
+            () = self.publish(&*cache, &changed, &version) => {}
         }
     }
 
-    async fn publish<K: Watched>(
-        &self,
-        cache: &Cache<K>,
-        changed: &Notify,
-        version: &watch::Sender<u64>,
-    ) {
+    async fn publish(&self, cache: &dyn AnyCache, changed: &Notify, version: &watch::Sender<u64>) {
         let (mut is_synced, mut is_failing) = (false, false);
         loop {
             tokio::select! {

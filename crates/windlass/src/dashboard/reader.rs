@@ -3,6 +3,7 @@
 //! Before a page gets a feed, the API server must answer a list of the same objects with the viewer's own
 //! credentials. An open page repeats that check before it shows a change, at most once a minute.
 
+use std::any::Any;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use windlass_hub::FIELD_MANAGER;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 
 use super::delta::hash;
-use super::feed::{BY_PARENT, Feeds, Source, Subscription, Watched};
+use super::feed::{AnyCache, BY_PARENT, Collection, Feeds, Source, Subscription, Watched};
 use super::model::notice::{Notice, Problem, cause};
 use super::viewer::{Credentials, Viewer};
 use crate::status::alive;
@@ -39,6 +40,8 @@ const RETRY: Duration = Duration::from_secs(2);
 /// How often a refused check is repeated. An API server that has just started refuses all users until it has read its
 /// roles. The repeats end, so that the pages of users with few permissions don't poll.
 const REPEATS: u32 = 6;
+
+type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
 /// The reads of one request.
 pub struct Reader {
@@ -157,7 +160,7 @@ impl Reader {
 
     /// All objects of a cluster-scoped kind.
     pub async fn all<K: Watched<DynamicType = ()>>(&mut self) -> Result<Cache<K>, Problem> {
-        self.watch(Api::all, None).await
+        self.watch(&Api::all, None).await
     }
 
     /// The cluster-scoped kind, or for a namespace, the namespaced kind. The cache may also contain other namespaces.
@@ -166,7 +169,7 @@ impl Reader {
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
         match namespace {
-            "" => self.watch(|client| api_in(client, ""), None).await,
+            "" => self.watch(&|client| api_in(client, ""), None).await,
             namespace => self.namespaced(Some(namespace)).await,
         }
     }
@@ -177,9 +180,9 @@ impl Reader {
         namespace: Option<&str>,
     ) -> Result<Cache<K>, Problem> {
         let everywhere = |client| Api::all_with(client, &Scope::Namespaced);
-        match (self.watch(everywhere, None).await, namespace) {
+        match (self.watch(&everywhere, None).await, namespace) {
             (Err(Problem::Forbidden { .. }), Some(namespace)) => {
-                self.watch(|client| api_in(client, namespace), None).await
+                self.watch(&|client| api_in(client, namespace), None).await
             }
             (result, _) => result,
         }
@@ -200,12 +203,12 @@ impl Reader {
             .within(&placement.namespace)
             .kind_text();
         let fields = || Some(format!("involvedObject.kind={kind}"));
-        let cache = match self.watch(Api::all, fields()).await {
+        let cache = match self.watch(&Api::all, fields()).await {
             Err(Problem::Forbidden { .. }) => {
                 let own =
                     Some(placement.namespace.as_str()).filter(|namespace| !namespace.is_empty());
                 let api = |client| Api::namespaced(client, own.unwrap_or("default"));
-                self.watch(api, fields()).await?
+                self.watch(&api, fields()).await?
             }
             result => result?,
         };
@@ -214,7 +217,7 @@ impl Reader {
 
     /// Without a hub, statuses are about the past. Nothing is known if the viewer can't read the lease.
     async fn check_hub(&mut self) {
-        let api = |client| Api::<Lease>::namespaced(client, HUB_NAMESPACE);
+        let api: ApiFor<Lease> = &|client| Api::namespaced(client, HUB_NAMESPACE);
         let fields = Some(format!("metadata.name={FIELD_MANAGER}"));
         let source = self.source(&api, fields.clone());
         if let Some(check) = self
@@ -242,38 +245,40 @@ impl Reader {
         }
     }
 
-    fn source<K: Watched>(
-        &self,
-        api: &impl Fn(Client) -> Api<K>,
-        fields: Option<String>,
-    ) -> Source {
-        let url = api(self.viewer.client.clone()).resource_url().to_owned();
+    fn source(&self, collection: &dyn Collection, fields: Option<String>) -> Source {
+        let url = collection.url(self.viewer.client.clone());
         Source { url, fields }
     }
 
     async fn watch<K: Watched>(
         &mut self,
-        api: impl Fn(Client) -> Api<K>,
+        api: ApiFor<'_, K>,
         fields: Option<String>,
     ) -> Result<Cache<K>, Problem> {
         let source = self.source(&api, fields);
-        let resource = source.url.rsplit('/').next().unwrap_or_default().to_owned();
-        let mut check = match self.checks.remove(&source) {
+        let cache = self.watch_any(&source, &api).await?;
+        // One URL always has the same type.
+        let cache = <dyn Any>::downcast_ref(&*cache).cloned();
+        cache.ok_or_else(|| Problem::Loading(source.resource()))
+    }
+
+    async fn watch_any(
+        &mut self,
+        source: &Source,
+        collection: &dyn Collection,
+    ) -> Result<Arc<dyn AnyCache>, Problem> {
+        let resource = source.resource();
+        let mut check = match self.checks.remove(source) {
             Some(check) if !check.is_due() => check,
-            previous => self.check(&source, api, previous).await,
+            previous => self.check(source, collection, previous).await,
         };
         let result = match &check.result {
             Ok(subscription) => {
                 // Before the content, so that the content is never older than its version.
                 check.shown = *subscription.version.borrow();
                 self.pass.versions.push(check.shown);
-                let cache = subscription
-                    .cache()
-                    .ok_or_else(|| Problem::Loading(resource.clone()));
-                match cache {
-                    Ok(cache) => self.listed(cache, resource).await,
-                    Err(problem) => Err(problem),
-                }
+                let listed = self.listed(&*subscription.cache, resource).await;
+                listed.map(|()| Arc::clone(&subscription.cache))
             }
             Err(error) => {
                 if let Some(at) = check.retry_at() {
@@ -283,17 +288,17 @@ impl Reader {
             }
         };
         self.pass.versions.push(hash(result.as_ref().err()));
-        self.checks.insert(source, check);
+        self.checks.insert(source.clone(), check);
         result
     }
 
-    async fn check<K: Watched>(
+    async fn check(
         &self,
         source: &Source,
-        api: impl Fn(Client) -> Api<K>,
+        collection: &dyn Collection,
         previous: Option<Check>,
     ) -> Check {
-        let works = self.feeds.works::<K>(source);
+        let works = self.feeds.works(source);
         // With a kubeconfig there is only one user, so the watch itself proves the permission.
         let answer = match self.viewer.credentials {
             Credentials::Kubeconfig if works => Ok(()),
@@ -307,7 +312,7 @@ impl Reader {
         };
         let result = match (answer, previous.and_then(|check| check.result.ok())) {
             (Ok(()), Some(subscription)) => Ok(subscription),
-            (Ok(()), None) => Ok(self.feeds.subscribe(source, api, &self.viewer)),
+            (Ok(()), None) => Ok(self.feeds.subscribe(source, collection, &self.viewer)),
             // During an outage, the page keeps what it has. The check is due again with the next change.
             (Err(error), Some(subscription)) if error.is_transient() && !works => {
                 let at = clock::monotonic();
@@ -328,12 +333,8 @@ impl Reader {
         }
     }
 
-    /// The cache, once it is complete. An incomplete one would show existing objects as missing.
-    async fn listed<K: Watched>(
-        &mut self,
-        cache: Cache<K>,
-        resource: String,
-    ) -> Result<Cache<K>, Problem> {
+    /// Waits until the cache is complete. An incomplete one would show existing objects as missing.
+    async fn listed(&mut self, cache: &dyn AnyCache, resource: String) -> Result<(), Problem> {
         tokio::select! {
             biased;
             () = cache.wait_synced() => {}
@@ -363,7 +364,7 @@ impl Reader {
                 first.key, first.error
             )));
         }
-        Ok(cache)
+        Ok(())
     }
 }
 

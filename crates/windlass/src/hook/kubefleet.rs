@@ -5,10 +5,13 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
 };
-use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::apps;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use kube::api::ApiResource;
 use kube::core::Selector;
 use kube::{Api, ResourceExt};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
@@ -29,6 +32,16 @@ const SELECTION_FLAGS: [&str; 4] = [
     WORKLOAD_FLAG,
 ];
 
+/// Spec and status stay JSON, so an edit keeps the fields that this version does not know.
+#[derive(Clone, Debug, Deserialize, Serialize, kube_derive::Resource)]
+#[resource(inherit = apps::v1::Deployment)]
+struct Deployment {
+    metadata: ObjectMeta,
+    spec: Map<String, Value>,
+    #[serde(default, skip_serializing)]
+    status: Value,
+}
+
 async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
     let found = hub.get(Some(HUB_NAMESPACE), name).await;
     found.map_err(|error| api_failure(&format!("reading Deployment {name}"), &error))
@@ -40,32 +53,27 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
         .map_err(|why| format!("Windlass's hub would not start: {why}. Nothing was changed"))?;
     let spec = read(hub, name)
         .await?
-        .and_then(|deployment| deployment.spec);
+        .map(|deployment| Value::Object(deployment.spec));
     // Upgrades after the takeover may change flags, and the user may have deleted KubeFleet.
-    if spec.as_ref().is_none_or(|spec| spec.replicas == Some(0)) && read(hub, HUB).await?.is_some()
-    {
+    if spec.as_ref().is_none_or(|spec| spec["replicas"] == 0) && read(hub, HUB).await?.is_some() {
         return Ok(());
     }
     let spec = spec.ok_or_else(|| {
         format!("there is no Deployment {HUB_NAMESPACE}/{name}; set kubefleet.deployment in the chart, or --deployment")
     })?;
-    let containers = spec
-        .template
-        .spec
-        .unwrap_or_default()
-        .containers
-        .into_iter();
-    let theirs: Vec<String> = containers
-        .flat_map(|c| c.command.into_iter().chain(c.args).flatten())
-        .collect();
+    let containers = spec["template"]["spec"]["containers"].as_array();
+    let mut theirs = Vec::new();
+    for container in containers.into_iter().flatten() {
+        for field in ["command", "args"] {
+            theirs
+                .extend(Option::<Vec<String>>::deserialize(&container[field])?.unwrap_or_default());
+        }
+    }
+    let selector = Selector::try_from(LabelSelector::deserialize(&spec["selector"])?)?;
     check_flags(&theirs, flags)?;
     edit(hub, name, |deployment| {
-        let replicas = deployment
-            .spec
-            .get_or_insert_default()
-            .replicas
-            .replace(0)
-            .unwrap_or(1);
+        let before = deployment.spec.insert("replicas".to_owned(), 0.into());
+        let replicas = before.and_then(|number| number.as_i64()).unwrap_or(1);
         // After an interruption, the annotation already has the right number.
         if replicas > 0 || !deployment.annotations().contains_key(REPLICAS) {
             cli::annotate(deployment, REPLICAS, &replicas.max(1).to_string());
@@ -75,7 +83,7 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
     // A webhook without its server rejects requests, which may include the deletion of these Pods. A hub that is
     // just starting creates its webhooks again, so delete them before and after.
     delete_webhooks(hub).await?;
-    wait_for_end_of_pods(hub, &Selector::try_from(spec.selector)?.to_string()).await?;
+    wait_for_end_of_pods(hub, &selector.to_string()).await?;
     delete_webhooks(hub).await?;
     print_line(&format!(
         "stopped Deployment {name}, and deleted its webhooks"
@@ -101,14 +109,16 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
         let before = deployment
             .annotations()
             .get(REPLICAS)
-            .and_then(|number| number.parse().ok());
-        deployment.spec.get_or_insert_default().replicas = before.or(Some(1));
+            .and_then(|number| number.parse::<i32>().ok());
+        deployment
+            .spec
+            .insert("replicas".to_owned(), before.unwrap_or(1).into());
     })
     .await?;
     let ready = follow::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
         Ok(read(hub, name)
             .await?
-            .and_then(|found| found.status?.ready_replicas)
+            .and_then(|found| found.status["readyReplicas"].as_i64())
             .filter(|count| *count > 0))
     });
     ready.await?.ok_or_else(|| {

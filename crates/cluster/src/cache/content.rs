@@ -1,0 +1,163 @@
+//! The store of a cache with its locks and the state of its watch, for objects of any kind.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use parking_lot::{Mutex, RwLock};
+use tokio::task::JoinHandle;
+use windlass_api::ObjectKey;
+
+use super::Unreadable;
+use super::object::{Delta, Kind, Object, key_of};
+use super::store::{ListOutcome, Listed, Source, Store, version_of};
+use crate::error::ApiError;
+use crate::signal::{Flag, Signal};
+
+/// What the clones of a [`super::Cache`] and its feed share.
+pub(super) struct Content {
+    name: &'static str,
+    pub(super) kind: Arc<dyn Kind>,
+    pub(super) store: RwLock<Store>,
+    /// Locked during a change and its report, so that reports are in order.
+    order: Mutex<()>,
+    pub(super) synced: Flag,
+    pub(super) reports_list: AtomicBool,
+    failure: Mutex<Option<ApiError>>,
+    failure_changes: Signal,
+    pub(super) task: Mutex<Option<JoinHandle<()>>>,
+}
+
+impl Content {
+    pub(super) fn new(
+        name: &'static str,
+        kind: Arc<dyn Kind>,
+        indexes: Vec<&'static str>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            name,
+            store: RwLock::new(Store::new(Arc::clone(&kind), indexes)),
+            kind,
+            order: Mutex::new(()),
+            synced: Flag::default(),
+            reports_list: AtomicBool::default(),
+            failure: Mutex::new(None),
+            failure_changes: Signal::default(),
+            task: Mutex::new(None),
+        })
+    }
+
+    pub(super) fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<dyn Object>> {
+        let found = self.store.read().by_index(index, value);
+        found.unwrap_or_else(|| {
+            tracing::error!(cache = self.name, index, "no such index");
+            Vec::new()
+        })
+    }
+
+    pub(super) fn failure(&self) -> Option<ApiError> {
+        self.failure.lock().clone()
+    }
+
+    pub(super) async fn wait_failing(&self, is_failing: bool) {
+        let mut waiter = self.failure_changes.waiter();
+        while self.failure().is_some() != is_failing {
+            waiter.changed().await;
+        }
+    }
+
+    pub(super) fn stop(&self) {
+        if let Some(task) = self.task.lock().take() {
+            task.abort();
+        }
+    }
+
+    pub(super) fn put(&self, object: Arc<dyn Object>, source: Source) {
+        self.change(|store| store.apply(object, source));
+    }
+
+    pub(super) fn put_unreadable(&self, object: &Unreadable) {
+        if self.store.write().put_unreadable(object) {
+            self.warn(object);
+        }
+    }
+
+    pub(super) fn remove(&self, metadata: &ObjectMeta) {
+        let (key, uid) = (key_of(metadata), metadata.uid.as_deref());
+        self.change(|store| store.remove(&key, uid, version_of(metadata)));
+    }
+
+    pub(super) fn begin_list(&self) {
+        self.store.write().begin_list();
+    }
+
+    /// One row of a list. If the cache already contains the object, the new copy is freed at once, so that listing a
+    /// large kind again does not need twice the memory.
+    pub(super) fn row(&self, object: Arc<dyn Object>) -> Listed {
+        let key = key_of(object.metadata());
+        let is_known = self.store.read().has(&key, &*object);
+        (key, (!is_known).then_some(object))
+    }
+
+    /// Replaces the content with a complete list. Returns objects whose state is still uncertain.
+    pub(super) fn finish_list(
+        &self,
+        listed: Vec<Listed>,
+        unreadable: Vec<Unreadable>,
+    ) -> Vec<ObjectKey> {
+        let initial = !self.synced.get();
+        let _order = self.order.lock();
+        let ListOutcome {
+            changes,
+            doubtful,
+            newly_unreadable,
+        } = self.store.write().finish_list(listed, unreadable);
+        newly_unreadable.iter().for_each(|object| self.warn(object));
+        self.reports_list.store(true, Ordering::SeqCst);
+        for change in changes {
+            self.kind.report(change, initial);
+        }
+        self.reports_list.store(false, Ordering::SeqCst);
+        self.works();
+        self.synced.set(true);
+        doubtful
+    }
+
+    pub(super) fn any_pending(&self, keys: &[ObjectKey]) -> bool {
+        self.store.read().any_pending(keys)
+    }
+
+    pub(super) fn failed(&self, error: ApiError) {
+        tracing::debug!(cache = self.name, %error, "the watch has failed; will retry");
+        self.set_failure(Some(error));
+    }
+
+    pub(super) fn works(&self) {
+        self.set_failure(None);
+    }
+
+    fn set_failure(&self, error: Option<ApiError>) {
+        *self.failure.lock() = error;
+        self.failure_changes.notify();
+    }
+
+    fn warn(&self, object: &Unreadable) {
+        tracing::warn!(
+            cache = self.name,
+            resource = object.resource,
+            object = %object.key,
+            version = object.metadata.resource_version,
+            error = object.error,
+            "an object can't be read and is left as it is; all others are handled"
+        );
+    }
+
+    /// Changes the store, then reports the change. The report can read the store.
+    fn change(&self, f: impl FnOnce(&mut Store) -> Option<Delta>) {
+        let _order = self.order.lock();
+        let change = f(&mut self.store.write());
+        if let Some(change) = change {
+            self.kind.report(change, false);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Objects without their type. The store and the feed work with these, so they are compiled once and not per kind.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Resource;
+use windlass_api::ObjectKey;
+
+/// An object of any kind.
+pub(super) trait Object: Any + Send + Sync {
+    fn metadata(&self) -> &ObjectMeta;
+}
+
+impl<K: Resource + Send + Sync + 'static> Object for K {
+    fn metadata(&self) -> &ObjectMeta {
+        self.meta()
+    }
+}
+
+/// A [`super::Change`] of an object of any kind.
+pub(super) struct Delta {
+    pub(super) key: ObjectKey,
+    pub(super) old: Option<Arc<dyn Object>>,
+    pub(super) new: Option<Arc<dyn Object>>,
+}
+
+/// Everything that a cache does with the type of its objects.
+pub(super) trait Kind: Send + Sync {
+    /// Decodes and trims an object.
+    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>>;
+    /// The object's values for the index at that position.
+    fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String>;
+    fn report(&self, delta: Delta, initial: bool);
+}
+
+/// The object with its type. This always succeeds for the objects of a `Cache<K>`, because only it adds them.
+pub(super) fn typed<K: Send + Sync + 'static>(object: Arc<dyn Object>) -> Option<Arc<K>> {
+    (object as Arc<dyn Any + Send + Sync>).downcast().ok()
+}
+
+/// The same as [`ObjectKey::of`].
+pub(super) fn key_of(metadata: &ObjectMeta) -> ObjectKey {
+    let name = metadata.name.as_ref().or(metadata.generate_name.as_ref());
+    ObjectKey {
+        namespace: metadata.namespace.clone().unwrap_or_default(),
+        name: name.cloned().unwrap_or_default(),
+    }
+}
+
+/// Removes what no reader of a cache needs.
+pub(super) fn trim_metadata(metadata: &mut ObjectMeta) {
+    metadata.managed_fields = None;
+    // A decoded list has room for four entries.
+    if let Some(finalizers) = &mut metadata.finalizers {
+        finalizers.shrink_to_fit();
+    }
+    if let Some(owners) = &mut metadata.owner_references {
+        owners.shrink_to_fit();
+    }
+}

@@ -1,0 +1,181 @@
+//! Sends the writer's requests, and settles those whose answer was lost. Answers stay text here, and the futures are
+//! boxed, so this code is compiled once and not per kind and crate.
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use http::{Method, Request};
+use serde_json::Value;
+
+use super::{APPLY, JSON, Propagation, Writer, settle, url};
+use crate::apply_body::escaped;
+use crate::error::ApiError;
+use crate::exchange::{Failure, decode, exchange};
+use crate::failpoint;
+
+impl Writer {
+    pub(super) fn post<'a>(
+        &'a self,
+        collection: &'a str,
+        body: &'a Value,
+    ) -> BoxFuture<'a, Result<String, ApiError>> {
+        self.post_and_settle(collection, body).boxed()
+    }
+
+    pub(super) fn put<'a>(
+        &'a self,
+        url: &'a str,
+        subresource: &'a str,
+        body: &'a Value,
+    ) -> BoxFuture<'a, Result<String, ApiError>> {
+        self.put_and_settle(url, subresource, body).boxed()
+    }
+
+    pub(super) fn delete_if<'a>(
+        &'a self,
+        url: &'a str,
+        preconditions: &'a Value,
+        uid: Option<&'a str>,
+        propagation: Propagation,
+    ) -> BoxFuture<'a, Result<(), ApiError>> {
+        self.delete_and_settle(url, preconditions, uid, propagation)
+            .boxed()
+    }
+
+    /// None if the object does not exist.
+    pub(super) fn read<'a>(
+        &'a self,
+        url: &'a str,
+    ) -> BoxFuture<'a, Result<Option<String>, ApiError>> {
+        Box::pin(async move {
+            let request = Request::get(url)
+                .body(Vec::new())
+                .map_err(|error| ApiError::Rejected(error.to_string()))?;
+            let answer = exchange(&self.client, request, self.timeout).await;
+            match answer.map_err(Failure::into_error) {
+                Ok(text) => Ok(Some(text)),
+                Err(ApiError::NotFound(_)) => Ok(None),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    pub(super) fn send<'a>(
+        &'a self,
+        method: Method,
+        path: &'a str,
+        content_type: &'a str,
+        body: &'a Value,
+    ) -> BoxFuture<'a, Result<String, Failure>> {
+        Box::pin(async move {
+            let unsent = |error: String| Failure::Unsent(ApiError::Rejected(error));
+            let mut body =
+                serde_json::to_string(body).map_err(|error| unsent(error.to_string()))?;
+            if content_type == APPLY {
+                body = escaped(&body);
+            }
+            let request = Request::builder()
+                .method(method)
+                .uri(path)
+                .header(http::header::CONTENT_TYPE, content_type)
+                .body(body.into_bytes())
+                .map_err(|error| unsent(error.to_string()))?;
+            let exchange = exchange(&self.client, request, self.timeout);
+            self.gate.pass(failpoint::pass(path, exchange)).await
+        })
+    }
+
+    async fn read_value(&self, url: &str) -> Result<Option<Value>, ApiError> {
+        self.read(url).await?.as_deref().map(decode).transpose()
+    }
+
+    async fn post_and_settle(&self, collection: &str, body: &Value) -> Result<String, ApiError> {
+        let path = format!(
+            "{collection}?fieldManager={}&fieldValidation=Ignore",
+            self.field_manager
+        );
+        let lost = match self.send(Method::POST, &path, JSON, body).await {
+            Err(Failure::Lost(error)) => error,
+            other => return other.map_err(Failure::into_error),
+        };
+        // If the server was to generate the name, the object can't be read.
+        let Some(name) = body.pointer("/metadata/name").and_then(Value::as_str) else {
+            return Err(lost);
+        };
+        match self
+            .read_value(&url::in_collection(collection, name)?)
+            .await
+        {
+            Ok(Some(live)) if settle::shows(&live, body) => Ok(live.to_string()),
+            _ => Err(lost),
+        }
+    }
+
+    async fn put_and_settle(
+        &self,
+        url: &str,
+        subresource: &str,
+        body: &Value,
+    ) -> Result<String, ApiError> {
+        // Without it, the server would overwrite any current state.
+        let Some(version) = body
+            .pointer("/metadata/resourceVersion")
+            .and_then(Value::as_str)
+        else {
+            return Err(ApiError::Rejected(
+                "an object is replaced as it was read, with its resourceVersion".to_owned(),
+            ));
+        };
+        let path = format!(
+            "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
+            self.field_manager
+        );
+        let lost = match self.send(Method::PUT, &path, JSON, body).await {
+            Err(Failure::Lost(error)) => error,
+            other => return other.map_err(Failure::into_error),
+        };
+        match self.read_value(url).await {
+            Ok(None) => Err(ApiError::NotFound(format!(
+                "it no longer exists; earlier error: {}",
+                lost.message()
+            ))),
+            Ok(Some(live)) if settle::version(&live) != Some(version) => {
+                Err(ApiError::Conflict(format!(
+                    "it has changed, perhaps because of this write: {}",
+                    lost.message()
+                )))
+            }
+            _ => Err(lost),
+        }
+    }
+
+    async fn delete_and_settle(
+        &self,
+        url: &str,
+        preconditions: &Value,
+        uid: Option<&str>,
+        propagation: Propagation,
+    ) -> Result<(), ApiError> {
+        let mut body = serde_json::json!({
+            "apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": propagation.as_str(),
+        });
+        if !preconditions.is_null() {
+            body["preconditions"] = preconditions.clone();
+        }
+        let error = match self.send(Method::DELETE, url, JSON, &body).await {
+            Ok(_) => return Ok(()),
+            Err(Failure::Lost(error)) => error,
+            Err(failure) => match failure.into_error() {
+                ApiError::NotFound(_) => return Ok(()),
+                // Most likely another object has taken the name, so the original one no longer exists.
+                conflict @ ApiError::Conflict(_) => conflict,
+                other => return Err(other),
+            },
+        };
+        match self.read_value(url).await {
+            Ok(None) => Ok(()),
+            Ok(Some(live)) if settle::is_another(&live, uid) => Ok(()),
+            Ok(Some(live)) if error.is_outage() && settle::is_going(&live) => Ok(()),
+            _ => Err(error),
+        }
+    }
+}
