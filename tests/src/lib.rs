@@ -19,6 +19,7 @@ pub mod pages;
 mod process;
 pub mod programs;
 mod reader;
+mod scenarios;
 mod simulated;
 mod waiting;
 
@@ -29,6 +30,7 @@ use std::time::Duration;
 
 use self::simulated::Simulated;
 pub use process::HubProcess;
+pub use scenarios::{Concurrent, Group, Scenarios, run as run_suites};
 pub use waiting::{eventually, unchanged_for, within};
 
 /// At rest is who has written nothing for so long.

@@ -1,0 +1,29 @@
+//! Suites on simulated clusters that need other programs, such as Helm or kubectl, from `hack/fleet`.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test that can't continue fails"
+)]
+
+mod addon_repositories;
+mod chart;
+mod components_helm;
+mod pages;
+mod plan;
+mod pull;
+mod runs_cli;
+mod runtimes_placed;
+
+fn main() -> std::process::ExitCode {
+    windlass_tests::run_suites([
+        addon_repositories::tests(),
+        chart::tests(),
+        components_helm::tests(),
+        pages::tests(),
+        plan::tests(),
+        pull::tests(),
+        runs_cli::tests(),
+        runtimes_placed::tests(),
+    ])
+}

@@ -1,0 +1,49 @@
+//! Suites that need only Rust. They run on simulated clusters, or on real ones with `WINDLASS_REAL=1`.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test that can't continue fails"
+)]
+
+mod architecture;
+mod bad_input;
+mod clusters;
+mod evictions;
+mod fleet;
+mod health;
+mod lifecycle;
+mod member;
+mod namespaced;
+mod observe;
+mod override_admission;
+mod overrides;
+mod protect;
+mod recover;
+mod replicas;
+mod restore;
+mod rollout;
+mod runs;
+
+fn main() -> std::process::ExitCode {
+    windlass_tests::run_suites([
+        architecture::tests(),
+        bad_input::tests(),
+        clusters::tests(),
+        evictions::tests(),
+        fleet::tests(),
+        health::tests(),
+        lifecycle::tests(),
+        member::tests(),
+        namespaced::tests(),
+        observe::tests(),
+        override_admission::tests(),
+        overrides::tests(),
+        protect::tests(),
+        recover::tests(),
+        replicas::tests(),
+        restore::tests(),
+        rollout::tests(),
+        runs::tests(),
+    ])
+}
