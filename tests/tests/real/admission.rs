@@ -1,11 +1,10 @@
 //! What the API server takes and refuses by schema and CEL, in both served versions.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod runs;
 mod runtimes;
 mod tables;
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 use self::tables::{CHANGES, CHOICES, CLUSTERS, FIELDS, OK, SELECTORS, TERMS};
 
@@ -142,8 +141,20 @@ fn clusters(version: &str) -> Batch {
     batch
 }
 
-#[test]
-fn what_the_api_server_takes_and_refuses() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            placements_are_validated,
+            member_clusters_are_validated,
+            runs::runs_strategies_and_approval_requests_are_validated,
+            runtimes::runtimes_are_validated,
+            runs::only_the_real_approver_is_recorded,
+        }
+        .build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     let fleet = Fleet::up("admission", 0);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -158,15 +169,24 @@ fn what_the_api_server_takes_and_refuses() {
                 .is_ok()
         })
     });
+    fleet
+}
+
+#[track_caller]
+fn assert_no_faults(faults: &[String]) {
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+fn placements_are_validated(fleet: &Fleet) {
     let mut faults = Vec::new();
     for kind in ["ClusterResourcePlacement", "ResourcePlacement"] {
         for version in ["v1", "v1beta1"] {
-            let mut found = creates(kind, version).faults(&fleet, "create");
+            let mut found = creates(kind, version).faults(fleet, "create");
             let (before, after) = changes(kind, version);
             let stored = before.manifests.join("\n---\n");
             let kubectl = |args: &str| fleet.try_kubectl("hub", args, Some(&stored));
             kubectl("create -f -").unwrap();
-            found.extend(after.faults(&fleet, "replace"));
+            found.extend(after.faults(fleet, "replace"));
             kubectl("delete -f -").unwrap();
             faults.extend(
                 found
@@ -175,16 +195,18 @@ fn what_the_api_server_takes_and_refuses() {
             );
         }
     }
+    assert_no_faults(&faults);
+}
+
+fn member_clusters_are_validated(fleet: &Fleet) {
+    let mut faults = Vec::new();
     for version in ["v1", "v1beta1"] {
-        let found = clusters(version).faults(&fleet, "create");
+        let found = clusters(version).faults(fleet, "create");
         faults.extend(
             found
                 .iter()
                 .map(|fault| format!("MemberCluster {version} {fault}")),
         );
     }
-    faults.extend(runs::faults(&fleet));
-    faults.extend(runtimes::faults(&fleet));
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-    runs::who_approved(&fleet);
+    assert_no_faults(&faults);
 }

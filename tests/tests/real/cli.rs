@@ -1,5 +1,4 @@
 //! The command line as kubectl users and scripts use it.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod traces;
 mod waiting;
@@ -9,25 +8,32 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::{Value, json};
 use windlass_tests::pages::{run, shell};
 use windlass_tests::programs::{Background, documents};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const WEB: &str = "clusterresourceplacement.placement.kubernetes-fleet.io/web\n";
 
-#[test]
-fn a_kubectl_user_feels_at_home() {
-    let mut fleet = Fleet::real("cli", 2);
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            clusters_join_by_context,
+            waiting::only_the_applied_version_counts after [clusters_join_by_context],
+            traces::a_change_is_traced after [only_the_applied_version_counts],
+            waiting::an_external_placement_waits_for_its_run after [only_the_applied_version_counts],
+            outputs_are_those_of_kubectl after [an_external_placement_waits_for_its_run],
+            lists_can_be_watched after [an_external_placement_waits_for_its_run],
+            names_are_completed after [an_external_placement_waits_for_its_run],
+            only_terminals_get_colour after [an_external_placement_waits_for_its_run],
+            waiting::a_canary_that_times_out_stalls_its_placement after [an_external_placement_waits_for_its_run],
+            variables_delete_nothing after [only_the_applied_version_counts],
+        }.build(),
+    ]
+}
+
+fn set_up() -> Fleet {
+    let fleet = Fleet::real("cli", 2);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.kubectl("hub", "wait --for=condition=Established crd --all");
-    clusters_join_by_context(&fleet);
-    waiting::only_the_applied_version_counts(&mut fleet);
-    traces::follow_a_change(&mut fleet);
-    waiting::an_external_placement_waits_for_its_run(&fleet);
-    outputs_are_those_of_kubectl(&fleet);
-    lists_can_be_watched(&fleet);
-    names_are_completed(&fleet);
-    only_terminals_get_colour(&fleet);
-    waiting::a_canary_that_times_out_stalls_its_placement(&fleet);
-    variables_delete_nothing(&fleet);
+    fleet
 }
 
 /// Checks the exit code and a part of the output.

@@ -1,7 +1,6 @@
 //! The dashboard in headless Chromium, on real control planes.
 //!
 //! The screenshots go to `target/tmp/screenshots`. `docs/images` has copies of some.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod guards;
 mod outages;
@@ -18,7 +17,7 @@ use windlass_tests::browser::{Browser, WIDE};
 use windlass_tests::charts::Helm;
 use windlass_tests::dashboard::{Dashboard, Http};
 use windlass_tests::programs::free_port;
-use windlass_tests::{Fleet, HubProcess, eventually};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, root, scenarios};
 
 /// Text that runs a script or adds an element if a page does not escape it.
 const MARKUP: &str = "</textarea></pre><img id=injected src=x onerror=window.injected=1>";
@@ -34,46 +33,30 @@ struct Bed {
     fleet: Fleet,
 }
 
-#[test]
-fn the_dashboard_shows_a_real_fleet() {
-    let mut bed = Bed::up();
-    for (name, case) in [
-        (
-            "fleet",
-            pages::the_fleet_is_filtered_and_sorted as fn(&mut Bed),
-        ),
-        ("rollout", pages::a_rollout_moves),
-        ("failure", pages::a_failure_has_the_clusters_own_words),
-        (
-            "override",
-            pages::an_override_rolls_out_without_a_new_version,
-        ),
-        ("versions", pages::versions_are_compared_without_secrets),
-        ("drift", pages::an_object_is_compared_with_its_cluster),
-        ("scheduling", pages::decisions_and_events_are_listed),
-        ("preview", pages::a_manifest_is_previewed),
-        ("add-ons", pages::addons_have_their_state),
-        ("keyboard", pages::the_keyboard_is_enough),
-        (
-            "runs",
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { Bed::up;
+            pages::the_fleet_is_filtered_and_sorted,
+            pages::a_rollout_moves,
+            pages::a_failure_has_the_clusters_own_words after [a_rollout_moves],
+            pages::an_override_rolls_out_without_a_new_version after [a_failure_has_the_clusters_own_words],
+            pages::versions_are_compared_without_secrets after [a_failure_has_the_clusters_own_words],
+            pages::an_object_is_compared_with_its_cluster after [versions_are_compared_without_secrets],
+            pages::decisions_and_events_are_listed after [a_failure_has_the_clusters_own_words],
+            pages::a_manifest_is_previewed after [an_object_is_compared_with_its_cluster, decisions_and_events_are_listed],
+            pages::addons_have_their_state,
+            pages::the_keyboard_is_enough after [a_rollout_moves],
             runs::a_run_is_started_stopped_approved_and_rolled_back,
-        ),
-        ("guards", guards::foreign_and_oversized_requests_are_refused),
-        ("sign-in", tokens::each_user_has_their_own_permissions),
-        ("tenant", tokens::a_tenant_sees_one_namespace),
-        ("sharing", tokens::a_hundred_users_share_one_watch),
-        ("member down", outages::a_member_goes_down),
-        (
-            "connection",
-            outages::lost_connections_are_shown_and_recover,
-        ),
-        ("no hub", outages::a_stopped_hub_is_shown),
-        ("scale", scale::a_large_fleet_scrolls),
-    ] {
-        eprintln!("case: {name}");
-        case(&mut bed);
-        assert_eq!(json!(bed.browser.errors()), json!([]), "{name}");
-    }
+            guards::foreign_and_oversized_requests_are_refused after [a_run_is_started_stopped_approved_and_rolled_back],
+            tokens::each_user_has_their_own_permissions after [a_rollout_moves, foreign_and_oversized_requests_are_refused],
+            tokens::a_tenant_sees_one_namespace after [decisions_and_events_are_listed, each_user_has_their_own_permissions],
+            tokens::a_hundred_users_share_one_watch after [a_rollout_moves],
+            outages::a_member_goes_down after [a_rollout_moves],
+            outages::lost_connections_are_shown_and_recover after [versions_are_compared_without_secrets],
+            outages::a_stopped_hub_is_shown,
+            scale::a_large_fleet_scrolls after [a_stopped_hub_is_shown],
+        }.after_each(|bed| assert_eq!(json!(bed.browser.errors()), json!([]))).build(),
+    ]
 }
 
 impl Bed {
@@ -81,6 +64,8 @@ impl Bed {
         let fleet = Fleet::real("dashboard", 3);
         fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
         fleet.kubectl("hub", "wait --for=condition=Established crd --all");
+        let rights = root().join("docs/examples/dashboard-rights.yaml");
+        fleet.apply("hub", &std::fs::read_to_string(rights).unwrap());
         let port = free_port();
         let hub = fleet.spawn_hub(&[
             "--dashboard",

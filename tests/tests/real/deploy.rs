@@ -1,5 +1,4 @@
 //! The manifests of deploy/ on a real API server, and a hub that has no other rights than they give.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod manifests;
 
@@ -7,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use windlass_tests::agents::{Agents, may_bypass};
-use windlass_tests::{Fleet, condition, eventually, root};
+use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios};
 
 /// The account that the hub runs as.
 const ACCOUNT: &str = "system:serviceaccount:fleet-system:windlass";
@@ -108,34 +107,41 @@ fn forbidden(fleet: &Fleet) -> Vec<String> {
         .collect()
 }
 
-#[test]
-fn the_hub_runs_with_the_rights_of_its_manifests() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        manifests::tests(),
+        scenarios! { set_up;
+            applying_again_changes_nothing,
+            its_pods_are_admitted,
+            the_account_may_what_it_needs,
+            the_account_touches_members_namespaces_only,
+            the_hub_starts_as_deployed,
+            an_agent_gets_its_rights after [the_hub_starts_as_deployed],
+            a_member_joins after [the_hub_starts_as_deployed],
+            an_app_lives after [a_member_joins],
+            a_member_with_narrow_rights_says_what_is_forbidden after [the_hub_starts_as_deployed],
+            tokens_are_renewed after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
+            the_hub_lacked_no_right after [an_agent_gets_its_rights, an_app_lives, tokens_are_renewed],
+            the_members_leave after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
+            all_of_it_can_be_removed after [the_members_leave],
+        }.build(),
+        scenarios! { || Fleet::up("narrow", 1);
+            a_hub_with_narrow_rights_places_what_it_may,
+        }.build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     // With the plugin, an owner reference that blocks deletion needs a right too.
     let plugin = "--enable-admission-plugins=OwnerReferencesPermissionEnforcement";
     let environment = [("WINDLASS_FLAGS_KUBE_APISERVER", plugin)];
-    let mut fleet = Fleet::real_with("deploy", 2, &environment);
+    let fleet = Fleet::real_with("deploy", 2, &environment);
     apply_folder(&fleet, &root().join("deploy"));
     fleet.kubectl(
         "hub",
         "wait --for=condition=Established crd --all --timeout=30s",
     );
-    applying_again_changes_nothing(&fleet);
-    its_pods_are_admitted(&fleet);
-    the_account_may_what_it_needs(&fleet);
-    the_account_touches_members_namespaces_only(&fleet);
-    start_hub_as_deployed(&mut fleet);
-    an_agent_gets_its_rights(&fleet);
-    fleet.join("member-1");
-    an_app_lives(&fleet);
-    a_member_with_narrow_rights_says_what_is_forbidden(&fleet);
-    tokens_are_renewed(&fleet);
-    let missing: Vec<String> = forbidden(&fleet)
-        .into_iter()
-        .filter(|line| !line.contains("target=\"member-2\""))
-        .collect();
-    assert!(missing.is_empty(), "{missing:?}");
-    the_members_leave(&fleet);
-    all_of_it_can_be_removed(&mut fleet);
+    fleet
 }
 
 fn applying_again_changes_nothing(fleet: &Fleet) {
@@ -277,6 +283,10 @@ fn the_account_touches_members_namespaces_only(fleet: &Fleet) {
     fleet.kubectl("hub", "delete ns bystander fleet-member-try --wait=false");
 }
 
+fn the_hub_starts_as_deployed(fleet: &mut Fleet) {
+    start_hub_as_deployed(fleet);
+}
+
 /// With no more than the account has, the hub gives a member's agent what that needs, and takes it back.
 fn an_agent_gets_its_rights(fleet: &Fleet) {
     let agents = Agents::start(fleet);
@@ -312,6 +322,10 @@ fn an_agent_gets_its_rights(fleet: &Fleet) {
             .is_empty()
     });
     drop(agents);
+}
+
+fn a_member_joins(fleet: &Fleet) {
+    fleet.join("member-1");
 }
 
 fn an_app_lives(fleet: &Fleet) {
@@ -433,6 +447,15 @@ fn tokens_are_renewed(fleet: &Fleet) {
     }
 }
 
+/// Only member-2, which has narrow rights, may refuse requests.
+fn the_hub_lacked_no_right(fleet: &Fleet) {
+    let missing: Vec<String> = forbidden(fleet)
+        .into_iter()
+        .filter(|line| !line.contains("target=\"member-2\""))
+        .collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
 fn leave(fleet: &Fleet, member: &str) {
     let kubeconfig = fleet.kubeconfig("hub");
     let args = [
@@ -492,15 +515,13 @@ impl Drop for Overlay {
     }
 }
 
-#[test]
-fn a_hub_with_narrow_rights_places_what_it_may() {
-    let mut fleet = Fleet::up("narrow", 1);
+fn a_hub_with_narrow_rights_places_what_it_may(fleet: &mut Fleet) {
     let overlay = Overlay::new(
         "narrow",
         "resources: [../../crds, ../../deploy/base]\n\
          components: [../../deploy/guard-rails, ../../deploy/narrow]\n",
     );
-    apply_folder(&fleet, &overlay.0);
+    apply_folder(fleet, &overlay.0);
     fleet.kubectl(
         "hub",
         "wait --for=condition=Established crd --all --timeout=30s",
@@ -512,7 +533,7 @@ fn a_hub_with_narrow_rights_places_what_it_may() {
     assert!(may("list configmaps -A"));
     assert!(!may("list secrets -A"));
     assert!(may("list secrets -n fleet-system"));
-    start_hub_as_deployed(&mut fleet);
+    start_hub_as_deployed(fleet);
     fleet.join("member-1");
     let app = APP.split_once("---").unwrap().1;
     fleet.apply("hub", app);
@@ -522,7 +543,7 @@ fn a_hub_with_narrow_rights_places_what_it_may() {
     );
     fleet.apply("hub", &placement("web", &namespace("web"), "member-1"));
     eventually("the app is available", || {
-        condition(&fleet, "web", "Available", "status") == "True"
+        condition(fleet, "web", "Available", "status") == "True"
             && fleet.get(
                 "member-1",
                 "deploy app -n web",
@@ -535,5 +556,5 @@ fn a_hub_with_narrow_rights_places_what_it_may() {
     );
     fleet.kubectl("hub", "delete crp web --timeout=60s");
     assert_eq!(fleet.get("member-1", "ns web", "{.metadata.name}"), "");
-    assert!(forbidden(&fleet).is_empty(), "{:?}", forbidden(&fleet));
+    assert!(forbidden(fleet).is_empty(), "{:?}", forbidden(fleet));
 }

@@ -1,5 +1,4 @@
 //! Drift and differences: every apply strategy, ignored fields, Jobs that run once, and the commands that show them.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod agent;
 mod app;
@@ -10,10 +9,34 @@ mod matrix;
 mod page;
 mod reports;
 
-use windlass_tests::Fleet;
+use windlass_tests::{Fleet, Group, scenarios};
 
-#[test]
-fn drift_and_differences() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            page::an_existing_app_is_taken_over,
+            page::drifted_clusters_are_updated_in_turn after [an_existing_app_is_taken_over],
+            reports::report_diff_follows_the_cluster_and_writes_nothing after [an_existing_app_is_taken_over],
+            reports::long_lists_are_cut,
+            reports::a_rejected_dry_run_still_reports,
+            reports::a_switch_to_report_diff_leaves_everything,
+            kept::drift_stays_until_it_is_undone_or_replaced,
+            kept::an_undone_rollout_is_drift,
+            kept::what_the_server_rewrites_is_no_drift,
+            kept::subtle_edits_are_noticed,
+            kept::drift_outlasts_a_failed_dry_run,
+            ignored::ignored_fields_are_left_to_the_cluster,
+            ignored::an_autoscaler_causes_no_drift,
+            jobs::a_job_runs_once,
+            reports::a_restart_keeps_the_times_and_then_rests after [long_lists_are_cut, an_undone_rollout_is_drift],
+            agent::drift_from_the_time_of_an_agent_stays,
+            matrix::the_hub_follows_every_strategy,
+            agent::every_strategy_reaches_the_agent,
+        }.build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     let mut fleet = Fleet::real("drift", 3);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.kubectl("hub", "wait --for=condition=Established crd --all");
@@ -21,22 +44,5 @@ fn drift_and_differences() {
     for member in page::MEMBERS {
         fleet.join(member);
     }
-    page::an_existing_app_is_taken_over(&fleet);
-    page::drifted_clusters_are_updated_in_turn(&fleet);
-    reports::report_diff_follows_the_cluster_and_writes_nothing(&fleet);
-    reports::long_lists_are_cut(&fleet);
-    reports::a_rejected_dry_run_still_reports(&fleet);
-    reports::a_switch_to_report_diff_leaves_everything(&fleet);
-    kept::drift_stays_until_it_is_undone_or_replaced(&fleet);
-    kept::an_undone_rollout_is_drift(&fleet);
-    kept::what_the_server_rewrites_is_no_drift(&fleet);
-    kept::subtle_edits_are_noticed(&fleet);
-    kept::drift_outlasts_a_failed_dry_run(&fleet);
-    ignored::ignored_fields_are_left_to_the_cluster(&fleet);
-    ignored::an_autoscaler_causes_no_drift(&fleet);
-    jobs::a_job_runs_once(&mut fleet);
-    reports::a_restart_keeps_the_times_and_then_rests(&mut fleet);
-    agent::drift_from_the_time_of_an_agent_stays(&fleet);
-    matrix::push(&fleet);
-    agent::pull(&fleet);
+    fleet
 }

@@ -1,10 +1,8 @@
 //! A hub whose cluster runs all of Kubernetes' controllers, as real ones do: what these make stays there.
 
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::time::Duration;
 
-use windlass_tests::{Fleet, condition, eventually, within};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
 
 const MEMBER: &str = "member-1";
 const APP: &str = "
@@ -57,6 +55,72 @@ spec:
   resourceSelectors: [{group: '', version: v1, kind: Namespace, name: own}]
 ";
 
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            what_the_hubs_controllers_make_stays_there,
+            text_arrives_unchanged,
+            a_namespace_waits_for_the_members_own_claim after [what_the_hubs_controllers_make_stays_there],
+        }.build(),
+    ]
+}
+
+fn set_up() -> Fleet {
+    let mut fleet = Fleet::with_hub_controllers("hub-controllers", 1);
+    let crds = fleet.windlass(&["crds"]).unwrap();
+    fleet.apply("hub", &crds);
+    fleet.kubectl("hub", "wait --for=condition=Established crd --all");
+    fleet.start_hub();
+    fleet.join(MEMBER);
+    fleet.apply("hub", APP);
+    fleet
+}
+
+fn what_the_hubs_controllers_make_stays_there(fleet: &Fleet) {
+    let get =
+        |cluster: &str, what: &str, path: &str| fleet.get(cluster, &format!("{what} -n own"), path);
+    let names = "{.items[*].metadata.name}";
+    eventually("the hub has a claim of its own", || {
+        get("hub", "pvc", names) == "data-db-0"
+    });
+    // The CronJob runs once a minute.
+    within(
+        Duration::from_secs(180),
+        "the hub has a Job of its own",
+        || !get("hub", "jobs", names).is_empty(),
+    );
+    eventually("the app is applied", || {
+        condition(fleet, "own", "Applied", "status") == "True"
+    });
+    // Nothing more is under way.
+    drop(fleet.settled(|_| true));
+
+    let placed = |kind: &str| {
+        get(
+            MEMBER,
+            &format!("{kind} -l windlass.dev/placed=true"),
+            names,
+        )
+    };
+    for (kind, expected) in [
+        ("pvc", ""),
+        ("jobs", ""),
+        ("cronjobs", "nightly"),
+        ("statefulsets", "db"),
+        ("configmaps", "settings"),
+        ("secrets", "ci-token"),
+        ("services", "web"),
+    ] {
+        assert_eq!(placed(kind), expected, "{kind}");
+    }
+    let finalizers = "{.metadata.finalizers}";
+    assert_eq!(get(MEMBER, "cm settings", finalizers), "");
+    let token = |cluster: &str| get(cluster, "secret ci-token", "{.data.token}");
+    eventually("each cluster has a token of its own", || {
+        !token(MEMBER).is_empty() && !token("hub").is_empty() && token(MEMBER) != token("hub")
+    });
+}
+
 /// Every character that an API server stores, in an order that differs from run to run in nothing.
 fn text_arrives_unchanged(fleet: &Fleet) {
     let codes = (0..0x300)
@@ -91,61 +155,11 @@ fn text_arrives_unchanged(fleet: &Fleet) {
     eventually("all of it is on the member", || data(MEMBER) == data("hub"));
 }
 
-#[test]
-fn what_the_hubs_controllers_make_stays_there() {
-    let mut fleet = Fleet::with_hub_controllers("hub-controllers", 1);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.kubectl("hub", "wait --for=condition=Established crd --all");
-    fleet.start_hub();
-    fleet.join(MEMBER);
-    fleet.apply("hub", APP);
-    let get =
-        |cluster: &str, what: &str, path: &str| fleet.get(cluster, &format!("{what} -n own"), path);
-    let names = "{.items[*].metadata.name}";
-    eventually("the hub has a claim of its own", || {
-        get("hub", "pvc", names) == "data-db-0"
-    });
-    within(
-        Duration::from_secs(90),
-        "the hub has a Job of its own",
-        || !get("hub", "jobs", names).is_empty(),
-    );
-    eventually("the app is applied", || {
-        condition(&fleet, "own", "Applied", "status") == "True"
-    });
-    // Nothing more is under way.
-    drop(fleet.settled(|_| true));
-
-    let placed = |kind: &str| {
-        get(
-            MEMBER,
-            &format!("{kind} -l windlass.dev/placed=true"),
-            names,
-        )
-    };
-    for (kind, expected) in [
-        ("pvc", ""),
-        ("jobs", ""),
-        ("cronjobs", "nightly"),
-        ("statefulsets", "db"),
-        ("configmaps", "settings"),
-        ("secrets", "ci-token"),
-        ("services", "web"),
-    ] {
-        assert_eq!(placed(kind), expected, "{kind}");
-    }
-    let finalizers = "{.metadata.finalizers}";
-    assert_eq!(get(MEMBER, "cm settings", finalizers), "");
-    let token = |cluster: &str| get(cluster, "secret ci-token", "{.data.token}");
-    eventually("each cluster has a token of its own", || {
-        !token(MEMBER).is_empty() && !token("hub").is_empty() && token(MEMBER) != token("hub")
-    });
-    text_arrives_unchanged(&fleet);
-    // The claim has data of the member's own.
+/// The claim has data of the member's own.
+fn a_namespace_waits_for_the_members_own_claim(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp own --wait=false");
     eventually("the Namespace waits for the claim", || {
-        condition(&fleet, "own", "Deleting", "message").contains("data-db-0")
+        condition(fleet, "own", "Deleting", "message").contains("data-db-0")
     });
     fleet.kubectl(MEMBER, "delete pvc data-db-0 -n own --wait=false");
     fleet.kubectl("hub", "wait --for=delete crp/own --timeout=60s");

@@ -1,12 +1,11 @@
 //! Windlass takes over what a KubeFleet hub has stored, and hands it back: nothing is rolled out either way.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod rules;
-mod stored;
+pub(crate) mod stored;
 
 use std::collections::BTreeMap;
 
-use windlass_tests::{Fleet, eventually, root};
+use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 
 use self::rules::{is_latest_of, is_policy_of, latest};
 use self::stored::{Objects, changes, load, now_stored};
@@ -14,15 +13,17 @@ use self::stored::{Objects, changes, load, now_stored};
 /// So many writes a first start may take: one for each Work and each status, and the agents' rights.
 const MOST_WRITES: u64 = 90;
 
-#[test]
-fn a_kubefleet_hub_is_taken_over_and_handed_back() {
-    let mut fleet = Fleet::up("kubefleet", 0);
-    crds_are_replaced(&fleet);
-    load(&fleet);
-    nothing_is_rolled_out(&mut fleet);
-    a_restart_writes_nothing(&mut fleet);
-    what_was_written_since_counts_for_kubefleet(&fleet);
-    no_snapshot_takes_a_name_that_is_in_use(&mut fleet);
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { || Fleet::up("kubefleet", 0);
+            crds_are_replaced,
+            nothing_is_rolled_out after [crds_are_replaced],
+            a_restart_writes_nothing after [nothing_is_rolled_out],
+            what_was_written_since_counts_for_kubefleet after [nothing_is_rolled_out],
+            no_snapshot_takes_a_name_that_is_in_use after [nothing_is_rolled_out],
+        }
+        .build(),
+    ]
 }
 
 /// Whoever has installed the CRDs, and however: those of another manager are replaced, and a second time changes
@@ -64,6 +65,7 @@ fn counts(lines: &[String]) -> BTreeMap<String, u64> {
 }
 
 fn nothing_is_rolled_out(fleet: &mut Fleet) {
+    load(fleet);
     let before = now_stored(fleet);
     fleet.start_hub();
     let writes = counts(&fleet.settled(|_| true));

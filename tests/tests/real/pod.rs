@@ -1,11 +1,8 @@
 //! The image and the chart on a real kubelet. This suite needs root; `hack/test --all` runs it.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod image;
 mod monitoring;
 mod node;
-#[path = "../kubefleet/stored.rs"]
-mod stored;
 mod takeover;
 
 use std::time::Duration;
@@ -13,24 +10,29 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_tests::dashboard::Http;
 use windlass_tests::programs::free_port;
-use windlass_tests::{eventually, within};
+use windlass_tests::{Group, eventually, scenarios, within};
 
 use self::node::{CHART, Cluster};
 
 const PODS: &str = "pods -n fleet-system -l app.kubernetes.io/name=windlass-hub";
 const ROLLED_OUT: &str = "kubectl -n fleet-system rollout status deploy --timeout 3m";
 
-#[test]
-fn the_hub_lives_in_a_pod() {
-    let cluster = Cluster::up("pod", 2);
-    the_previous_version_is_installed(&cluster);
-    it_runs_without_privileges(&cluster);
-    the_dashboard_asks_for_a_token(&cluster);
-    a_standby_replaces_a_deleted_pod(&cluster);
-    upgrades_and_rollbacks_include_the_crds(&cluster);
-    it_survives_a_restart_of_the_node(&cluster);
-    monitoring::every_expression_has_data(&cluster);
-    uninstalling_keeps_the_apps(&cluster);
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        image::tests(),
+        scenarios! { || Cluster::up("pod", 2);
+            the_previous_version_is_installed,
+            it_runs_without_privileges after [the_previous_version_is_installed],
+            the_dashboard_asks_for_a_token after [the_previous_version_is_installed],
+            a_standby_replaces_a_deleted_pod after [the_previous_version_is_installed],
+            upgrades_and_rollbacks_include_the_crds after [the_previous_version_is_installed],
+            it_survives_a_restart_of_the_node after [the_previous_version_is_installed],
+            monitoring::every_expression_has_data after [the_previous_version_is_installed],
+            uninstalling_keeps_the_apps after [every_expression_has_data],
+        }
+        .build(),
+        takeover::tests(),
+    ]
 }
 
 /// Proves that a hub works.

@@ -1,32 +1,36 @@
 //! What simulated servers can't carry: conversion webhooks, quotas, and drains that take a while.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-#[path = "lifecycle/app.rs"]
+#[path = "../simulated/lifecycle/app.rs"]
 mod app;
-#[path = "evictions/apps.rs"]
+#[path = "../simulated/evictions/apps.rs"]
 mod apps;
-#[path = "real_servers/drains.rs"]
 mod drains;
 
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
 use self::app::{content, is_available, placement, value};
 
-#[test]
-fn what_goes_wrong_on_real_servers_is_told() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            // This one must be first. A placement of a namespace makes the hub watch all kinds, and for a kind that it
+            // has listed before, the hub reports that the object can't be read.
+            a_kind_that_cannot_be_converted_stops_who_selects_it,
+            drains::a_drain_says_what_it_leaves_and_goes_on_where_it_stopped,
+            drains::a_cluster_is_drained_as_the_page_says after [a_drain_says_what_it_leaves_and_goes_on_where_it_stopped],
+            why_pods_are_refused_is_passed_on,
+        }.build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     let mut fleet = Fleet::real("real-servers", 3);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.start_hub();
     for member in ["member-1", "member-2", "member-3"] {
         fleet.join(member);
     }
-    // First: a placement of a namespace has the hub watch all kinds, and of a kind that it has listed before, it
-    // says that the object can't be read.
-    a_kind_that_cannot_be_converted_stops_who_selects_it(&fleet);
-    apps::place(&fleet);
-    drains::a_drain_says_what_it_leaves_and_goes_on_where_it_stopped(&fleet);
-    drains::a_cluster_is_drained_as_the_page_says(&fleet);
-    why_pods_are_refused_is_passed_on(&fleet);
+    fleet
 }
 
 fn why_pods_are_refused_is_passed_on(fleet: &Fleet) {

@@ -1,6 +1,5 @@
 //! One cluster, two hubs: a planned move, a hub that comes back, and two copies of one hub. Whatever hubs do to each
 //! other, no app is deleted, made anew or changed: every case compares UIDs and generations.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::fmt::Write;
 use std::path::Path;
@@ -13,7 +12,7 @@ use kube::{Api, Client, Config, Resource};
 use serde_json::json;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::clock;
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const APPS: [&str; 6] = ["a1", "a2", "a3", "a4", "a5", "a6"];
 /// Has each API server grant tokens for a day at most.
@@ -131,10 +130,26 @@ fn all_available(hub: &Fleet) -> bool {
         .all(|name| hub.get("hub", &format!("crp {name}"), path) == "True")
 }
 
-#[test]
-fn two_hubs_never_touch_each_others_apps() {
-    let begin = clock::monotonic();
-    let told = |what: &str| eprintln!("{:6.1} s  {what}", begin.elapsed().as_secs_f32());
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            tokens_last,
+            a_cluster_moves_to_another_hub,
+            an_old_hub_comes_back after [a_cluster_moves_to_another_hub],
+            two_copies_of_one_hub_stop after [an_old_hub_comes_back],
+            a_cluster_leaves_while_somebody_writes after [a_cluster_moves_to_another_hub],
+        }
+        .build(),
+    ]
+}
+
+/// Both hubs have the same apps. The members that move belong to the fleet of the old one.
+struct Hubs {
+    old: Fleet,
+    new: Fleet,
+}
+
+fn set_up() -> Hubs {
     let (mut old, mut new) = std::thread::scope(|scope| {
         let new = scope.spawn(|| Fleet::real_with("two-hubs-new", 1, &[SHORT_TOKENS]));
         (Fleet::up("two-hubs-old", 2), new.join().unwrap())
@@ -151,21 +166,11 @@ fn two_hubs_never_touch_each_others_apps() {
     eventually("the old hub has placed all", || {
         has_all(&old, "member-1", "1") && has_all(&old, "member-2", "1") && all_available(&old)
     });
-    told("both hubs run");
-    tokens_last(&old, &new);
-    told("tokens");
-    a_cluster_moves_to_another_hub(&old, &new);
-    told("moved and left");
-    an_old_hub_comes_back(&mut old, &new);
-    told("came back");
-    two_copies_of_one_hub_stop(&mut old, &new);
-    told("copies");
-    a_cluster_leaves_while_somebody_writes(&old, &new);
-    told("left while somebody writes");
+    Hubs { old, new }
 }
 
 /// A token lasts a month and more, also where the cluster grants short ones only.
-fn tokens_last(old: &Fleet, new: &Fleet) {
+fn tokens_last(Hubs { old, new }: &Hubs) {
     join(new, new, "short", "member-1", &[]).unwrap();
     let expires = |hub: &Fleet, name: &str| {
         let secret = format!("secret windlass-cluster-{name} -n fleet-system");
@@ -197,7 +202,7 @@ fn tokens_last(old: &Fleet, new: &Fleet) {
     });
 }
 
-fn a_cluster_moves_to_another_hub(old: &Fleet, new: &Fleet) {
+fn a_cluster_moves_to_another_hub(Hubs { old, new }: &Hubs) {
     let before = state(old, "member-1");
     let refused = join(new, old, "member-1", "member-1", &[]).unwrap_err();
     for words in ["managed by another hub, https://127.0.0.1", "--take-over"] {
@@ -236,7 +241,7 @@ fn a_cluster_moves_to_another_hub(old: &Fleet, new: &Fleet) {
 }
 
 /// The old hub is off while the new one takes a cluster over, and starts again.
-fn an_old_hub_comes_back(old: &mut Fleet, new: &Fleet) {
+fn an_old_hub_comes_back(Hubs { old, new }: &mut Hubs) {
     old.kill_hub();
     let before = state(old, "member-2");
     join(new, old, "member-2", "member-2", &["--take-over"]).unwrap();
@@ -274,7 +279,7 @@ fn an_old_hub_comes_back(old: &mut Fleet, new: &Fleet) {
 }
 
 /// From now on the old hub is a copy of the new one, as after a restore of its etcd.
-fn two_copies_of_one_hub_stop(old: &mut Fleet, new: &Fleet) {
+fn two_copies_of_one_hub_stop(Hubs { old, new }: &mut Hubs) {
     let uid = new.get("hub", "ns kube-system", "{.metadata.uid}");
     let before = state(old, "member-2");
     old.kill_hub();
@@ -283,7 +288,7 @@ fn two_copies_of_one_hub_stop(old: &mut Fleet, new: &Fleet) {
     old.apply("hub", MORE);
     old.start_hub_in(&kubeconfig, &[], &[("WINDLASS_HUB_UID", &uid)]);
     eventually("both find out", || {
-        [&*old, new]
+        [&*old, &*new]
             .iter()
             .all(|hub| cluster(hub, "member-2", "Claimed", "reason") == "ManagedByTwoHubs")
     });
@@ -304,7 +309,7 @@ fn two_copies_of_one_hub_stop(old: &mut Fleet, new: &Fleet) {
 
 /// Another writer puts the owner references back until it sees that the AppliedWork is being deleted, as a hub does
 /// that knows of no claims.
-fn a_cluster_leaves_while_somebody_writes(members: &Fleet, new: &Fleet) {
+fn a_cluster_leaves_while_somebody_writes(Hubs { old: members, new }: &Hubs) {
     // An annotation that goes is a new generation of a Deployment; its spec stays.
     let spec = "{.metadata.uid} {.spec}";
     let before = state_by(members, "member-1", spec);
@@ -314,6 +319,14 @@ fn a_cluster_leaves_while_somebody_writes(members: &Fleet, new: &Fleet) {
         .into_iter()
         .map(|name| runtime.spawn(take_back(client.clone(), name)))
         .collect();
+    eventually("every writer has started", || {
+        let written = "{.metadata.annotations.example\\.com/written}";
+        APPS.iter().all(|name| {
+            !members
+                .get("member-1", &format!("ns {name}"), written)
+                .is_empty()
+        })
+    });
     let said = new.leave("member-1", &[]).unwrap();
     assert!(
         said.contains("18 placed object(s) remain on the cluster without an owner"),

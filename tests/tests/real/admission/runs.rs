@@ -2,8 +2,8 @@
 
 use windlass_tests::{Fleet, eventually, root};
 
-use super::Batch;
 use super::tables::OK;
+use super::{Batch, assert_no_faults};
 
 /// Specs of strategies: a stage beside its name.
 const STAGES: &[(&str, &str)] = &[
@@ -166,8 +166,7 @@ fn run_spec(changes: &str) -> String {
     fields.join(", ")
 }
 
-/// What the API server does not treat as it should, of all kinds and versions.
-pub fn faults(fleet: &Fleet) -> Vec<String> {
+pub fn runs_strategies_and_approval_requests_are_validated(fleet: &Fleet) {
     let mut faults = Vec::new();
     let mut note = |kind: &str, version: &str, found: Vec<String>| {
         faults.extend(
@@ -217,7 +216,7 @@ pub fn faults(fleet: &Fleet) -> Vec<String> {
         note("changes", version, after.faults(fleet, "replace"));
         kubectl("delete -f -").unwrap();
     }
-    faults
+    assert_no_faults(&faults);
 }
 
 /// People who may approve, and nothing else.
@@ -271,7 +270,7 @@ fn approved_by(fleet: &Fleet, name: &str) -> String {
 
 /// Without a policy that records him, an approver stands as unrecorded, whatever he says of himself; with it,
 /// as the API server knows him.
-pub fn who_approved(fleet: &Fleet) {
+pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     fleet.apply("hub", APPROVERS);
     let manifest = |file: &str| root().join("deploy").join(file).display().to_string();
     fleet.kubectl(

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use windlass_tests::Fleet;
 
-use super::Batch;
 use super::tables::OK;
+use super::{Batch, assert_no_faults};
 
 const DIGEST: &str = "sha256:0000000000000000000000000000000000000000000000000000000000000000";
 
@@ -340,8 +340,7 @@ fn runtime(fields: &str) -> String {
         .to_string()
 }
 
-/// What is not treated as the tables say.
-pub fn faults(fleet: &Fleet) -> Vec<String> {
+pub fn runtimes_are_validated(fleet: &Fleet) {
     let mut batch = Batch::default();
     for (fields, expected) in SPECS {
         batch.add(&runtime(fields), fields, expected);
@@ -351,5 +350,5 @@ pub fn faults(fleet: &Fleet) -> Vec<String> {
     for name in ["x".repeat(64), "1x".to_owned(), "a.b".to_owned()] {
         batch.named(&name, &runtime("{}"), &name, refusal);
     }
-    batch.faults(fleet, "create")
+    assert_no_faults(&batch.faults(fleet, "create"));
 }

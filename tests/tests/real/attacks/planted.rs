@@ -125,7 +125,7 @@ pub fn snapshots_carry_nothing_outside(fleet: &Fleet) {
 }
 
 /// With guard rails, nobody but the hub writes them.
-pub fn is_refused_by_guard_rails(fleet: &Fleet) {
+pub fn only_the_hub_writes_snapshots_and_bindings(fleet: &Fleet) {
     let object = |kind: &str, rest: &str| {
         format!(
             "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: {kind}, metadata: {{name: planted, \

@@ -1,6 +1,6 @@
 //! Requests that the dashboard refuses.
 
-use crate::{Bed, hidden_fields, runs};
+use super::{Bed, hidden_fields, runs};
 
 pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
     let http = &bed.local.http;

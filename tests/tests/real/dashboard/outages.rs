@@ -5,7 +5,7 @@ use std::path::Path;
 use windlass_tests::dashboard::Dashboard;
 use windlass_tests::eventually;
 
-use crate::{Bed, pages};
+use super::{Bed, pages};
 
 pub fn a_member_goes_down(bed: &mut Bed) {
     let only = |names: &str| {
@@ -65,6 +65,7 @@ pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
 }
 
 pub fn a_stopped_hub_is_shown(bed: &mut Bed) {
+    bed.open("/placements");
     bed.hub = None;
     bed.browser.shows("#warnings", "No hub is running");
 }

@@ -5,7 +5,7 @@ use windlass_tests::browser::{ENTER, TAB};
 use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::eventually;
 
-use crate::{Bed, MARKUP};
+use super::{Bed, MARKUP};
 
 /// Part of every value of the placed Secret, in plain text and in base64.
 const SECRET: [&str; 2] = ["hunter", "aHVudGVy"];

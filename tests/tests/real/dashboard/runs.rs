@@ -3,7 +3,7 @@
 use serde_json::json;
 use windlass_tests::root;
 
-use crate::Bed;
+use super::Bed;
 
 pub fn create(bed: &Bed, name: &str, state: &str) {
     let run = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterStagedUpdateRun",

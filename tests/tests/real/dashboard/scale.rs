@@ -4,7 +4,7 @@ use windlass_api::placement::ClusterResourcePlacement;
 use windlass_tests::dashboard::{placement, seed, store};
 use windlass_tests::eventually;
 
-use crate::Bed;
+use super::Bed;
 
 const FIRST_VIEW: u64 = 60_000;
 

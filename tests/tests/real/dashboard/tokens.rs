@@ -4,9 +4,9 @@ use std::path::Path;
 
 use serde_json::json;
 use windlass_tests::dashboard::{Dashboard, served};
-use windlass_tests::{eventually, root};
+use windlass_tests::eventually;
 
-use crate::{Bed, pages, runs};
+use super::{Bed, pages, runs};
 
 /// Creates a ServiceAccount, and returns a token.
 fn account(bed: &Bed, namespace: &str, name: &str) -> String {
@@ -35,10 +35,6 @@ fn reload_until(bed: &Bed, path: &str, text: &str) {
 }
 
 pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
-    bed.fleet.apply(
-        "hub",
-        &std::fs::read_to_string(root().join("docs/examples/dashboard-rights.yaml")).unwrap(),
-    );
     let (browser, token) = (&bed.browser, account(bed, "default", "ann"));
     bed.served.follow("/", &[]).until("signed-out");
     bed.served

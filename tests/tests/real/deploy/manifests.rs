@@ -2,10 +2,18 @@
 
 use serde_json::Value;
 use windlass_tests::programs::kustomize;
+use windlass_tests::{Group, scenarios};
 
 use super::Overlay;
 
-#[test]
+pub(super) fn tests() -> Group {
+    scenarios! {
+        no_write_right_has_a_wildcard,
+        monitoring_is_an_option,
+    }
+    .build()
+}
+
 fn no_write_right_has_a_wildcard() {
     const READS: [&str; 3] = ["get", "list", "watch"];
     let objects = kustomize("deploy");
@@ -65,7 +73,6 @@ fn no_write_right_has_a_wildcard() {
     }
 }
 
-#[test]
 fn monitoring_is_an_option() {
     let kinds = |text: &str| -> Vec<String> {
         let overlay = Overlay::new("monitoring", text);

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, eventually};
 
-use crate::app::{App, MEMBER, list, prints};
-use crate::matrix::cells;
+use super::app::{App, MEMBER, list, prints};
+use super::matrix::cells;
 
 /// The hash that KubeFleet's agent has written on a ConfigMap with the data `rate: "1"`.
 const HASH: &str = "a33adf040622b08ab2c46bda65bbae809a9265cef28f40458eeae3fe740e5cec";
@@ -35,7 +35,7 @@ pub fn drift_from_the_time_of_an_agent_stays(fleet: &Fleet) {
     app.wait_for("cm c", "{.data.rate}", "");
 }
 
-pub fn pull(fleet: &Fleet) {
+pub fn every_strategy_reaches_the_agent(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     agents.behave("agent", Behaviour::Drifts);
     fleet.apply(

@@ -3,7 +3,7 @@
 use serde_json::json;
 use windlass_tests::Fleet;
 
-use crate::app::{App, MEMBER, prints};
+use super::app::{App, MEMBER, prints};
 
 const RULES: &str =
     "ignoreDifferences: [{kind: ConfigMap, name: listed, jsonPointers: [/data/path]},

@@ -3,7 +3,7 @@
 use serde_json::json;
 use windlass_tests::{Fleet, eventually};
 
-use crate::app::{App, MEMBER, prints};
+use super::app::{App, MEMBER, prints};
 
 const NAME: &str = "jobs";
 const NAMES: &str = "{.items[*].metadata.name}";

@@ -11,7 +11,7 @@
 use serde_json::json;
 use windlass_tests::Fleet;
 
-use crate::app::{App, MEMBER};
+use super::app::{App, MEMBER};
 
 const REPORT: &str = "type: ReportDiff";
 const UNFORCED: &str = "type: ServerSideApply";
@@ -155,7 +155,7 @@ impl Cell {
     }
 }
 
-pub fn push(fleet: &Fleet) {
+pub fn the_hub_follows_every_strategy(fleet: &Fleet) {
     let cells = cells();
     let apps: Vec<_> = cells
         .iter()

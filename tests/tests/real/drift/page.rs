@@ -3,7 +3,7 @@
 use windlass_tests::pages::commands;
 use windlass_tests::{Fleet, condition, eventually, root};
 
-use crate::app::{prints, shell};
+use super::app::{prints, shell};
 
 pub const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
-use windlass_tests::{Fleet, eventually, unchanged_for};
+use windlass_cluster::clock;
+use windlass_tests::{Fleet, eventually, within};
 
-use crate::app::{App, MEMBER, list, prints};
+use super::app::{App, MEMBER, list, prints};
 
 const REPORTED: &str = "DiffReported True";
 const SECRET: &str =
@@ -218,6 +220,26 @@ fn requests(fleet: &Fleet) -> Vec<String> {
     metrics.lines().filter(counts).map(str::to_owned).collect()
 }
 
+/// Waits until the hub renews its Lease more than one polling interval after its last request. A hub that polls never
+/// does that. A hub that gets no CPU time sends no requests either, but it doesn't renew its Lease.
+fn assert_no_polling(fleet: &Fleet) {
+    const LONGER_THAN_A_POLL: SignedDuration = SignedDuration::from_secs(32);
+    let (mut seen, mut since) = (requests(fleet), clock::now());
+    within(Duration::from_secs(180), "the hub does not poll", || {
+        let renewed = fleet.get(
+            "hub",
+            "lease windlass-hub -n fleet-system",
+            "{.spec.renewTime}",
+        );
+        let latest = requests(fleet);
+        if latest != seen {
+            (seen, since) = (latest, clock::now());
+        }
+        let renewed = renewed.parse::<Timestamp>();
+        renewed.is_ok_and(|renewed| renewed.duration_since(since) >= LONGER_THAN_A_POLL)
+    });
+}
+
 pub fn a_restart_keeps_the_times_and_then_rests(fleet: &mut Fleet) {
     let app = App::new(fleet, "refused");
     app.config("hub", "c", &json!({"k": "1"}));
@@ -239,8 +261,7 @@ pub fn a_restart_keeps_the_times_and_then_rests(fleet: &mut Fleet) {
     eventually("the hub compares again", || {
         requests(fleet).concat().contains("dryrun")
     });
-    // Longer than the interval at which the hub would poll.
-    unchanged_for(Duration::from_secs(32), || requests(fleet));
+    assert_no_polling(fleet);
     assert_eq!(lists(fleet), before);
     assert_eq!(writes(fleet), Vec::<String>::new());
 

@@ -4,8 +4,16 @@ use std::path::Path;
 
 use serde_json::Value;
 use windlass_tests::programs::{documents, run};
+use windlass_tests::{Group, scenarios};
 
-#[test]
+pub(super) fn tests() -> Group {
+    scenarios! {
+        podman_runs_the_image,
+        the_krew_manifest_leads_to_the_plugin,
+    }
+    .build()
+}
+
 fn podman_runs_the_image() {
     let store = std::env::temp_dir().join(format!("windlass-podman-{}", std::process::id()));
     let podman = |args: &str| {
@@ -67,7 +75,6 @@ fn podman_runs_the_image() {
 }
 
 /// Does what krew does with the files of `hack/krew`.
-#[test]
 fn the_krew_manifest_leads_to_the_plugin() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("krew");
     let manifest =

@@ -4,11 +4,11 @@
 
 use serde_json::json;
 use windlass_tests::agents::Agents;
-use windlass_tests::pages;
 use windlass_tests::programs::{free_port, kustomize};
+use windlass_tests::{Group, pages, scenarios};
 
 use super::node::{CHART, Cluster};
-use super::stored::{Objects, changes, load, now_stored};
+use crate::kubefleet::stored::{Objects, changes, load, now_stored};
 
 const HUB: &str = "deploy hub-agent -n fleet-system";
 
@@ -39,11 +39,16 @@ webhooks:
     rules: [{apiGroups: [placement.kubernetes-fleet.io], apiVersions: ['*'], operations: [UPDATE], resources: ['*/*']}]
 ";
 
-#[test]
-fn one_command_replaces_kubefleet_and_one_brings_it_back() {
-    let cluster = Cluster::up("takeover", 0);
-    install_kubefleet(&cluster);
-    let before = delivered(&cluster);
+pub(super) fn tests() -> Group {
+    scenarios! { || Cluster::up("takeover", 0);
+        one_command_replaces_kubefleet_and_one_brings_it_back,
+    }
+    .build()
+}
+
+fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
+    install_kubefleet(cluster);
+    let before = delivered(cluster);
     let replicas = || cluster.get(HUB, "{.spec.replicas}");
     let commands = pages::commands("move-from-kubefleet.md");
     let documented = |start: &str| {
@@ -82,12 +87,12 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
             "{status}"
         );
     }
-    assert_eq!(changes(&before, &delivered(&cluster)), [""; 0]);
+    assert_eq!(changes(&before, &delivered(cluster)), [""; 0]);
 
     let agents = Agents::start(&cluster.fleet);
     cluster.run(r#"kubectl patch cm posts -n blog -p '{"data":{"first":"2"}}'; windlass wait blog --timeout 2m"#);
     drop(agents);
-    let changed = delivered(&cluster);
+    let changed = delivered(cluster);
     assert_ne!(changed, before);
 
     // Later upgrades can change any flag, and don't lose the way back.
@@ -97,7 +102,7 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back() {
     cluster.run(documented("helm uninstall"));
     assert_eq!(replicas(), "2");
     cluster.run(super::ROLLED_OUT);
-    assert_eq!(changes(&changed, &delivered(&cluster)), [""; 0]);
+    assert_eq!(changes(&changed, &delivered(cluster)), [""; 0]);
     assert!(
         !cluster
             .get("crp", "{.items[*].status.conditions[*].type}")

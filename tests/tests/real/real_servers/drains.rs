@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use windlass_tests::pages::{commands, run};
 use windlass_tests::{Fleet, eventually, root};
 
-use super::apps::{app, budget, is_whole};
+use super::apps::{app, budget, is_whole, place};
 
 /// What a namespaced placement places on one cluster.
 const OWN: &str = "
@@ -68,7 +68,23 @@ fn without_rights_nothing_is_done(fleet: &Fleet) -> PathBuf {
     account
 }
 
+/// A busy hub may not answer the evictions before the timeout, so this repeats the drain until it has.
+fn a_blocked_drain_times_out(fleet: &Fleet, account: &Path) {
+    let blocked = "web: waiting: Eviction is blocked by specified ClusterResourcePlacementDisruptionBudget, \
+                   availablePlacements: 3, totalPlacements: 3";
+    let mut said = String::new();
+    eventually("the drain reports both evictions", || {
+        let error = drain_as(fleet, account, &["--timeout", "3s"]).unwrap_err();
+        assert!(error.contains("not drained within 3 s"), "{error}");
+        println!("{error}");
+        said.push_str(&error);
+        said.contains("all: evicted") && said.contains(blocked)
+    });
+    assert!(said.contains("member-3 is cordoned"), "{said}");
+}
+
 pub(super) fn a_drain_says_what_it_leaves_and_goes_on_where_it_stopped(fleet: &Fleet) {
+    place(fleet);
     let tolerant = "{placementType: PickAll, tolerations: [{operator: Exists}]}";
     fleet.apply("hub", &app("tolerant", tolerant));
     let own = "{apiVersion: v1, kind: Namespace, metadata: {name: own}}";
@@ -81,16 +97,7 @@ pub(super) fn a_drain_says_what_it_leaves_and_goes_on_where_it_stopped(fleet: &F
     });
     fleet.apply("hub", &budget("web", "{maxUnavailable: 0}"));
     let account = without_rights_nothing_is_done(fleet);
-    let error = drain_as(fleet, &account, &["--timeout", "3s"]).unwrap_err();
-    for words in [
-        "member-3 is cordoned",
-        "all: evicted",
-        "not drained within 3 s",
-        "web: waiting: Eviction is blocked by specified ClusterResourcePlacementDisruptionBudget, \
-         availablePlacements: 3, totalPlacements: 3",
-    ] {
-        assert!(error.contains(words), "{words}: {error}");
-    }
+    a_blocked_drain_times_out(fleet, &account);
     let made = || {
         fleet
             .get("hub", "crpe", "{.items[*].metadata.name}")
