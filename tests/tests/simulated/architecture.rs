@@ -1,11 +1,11 @@
 //! The invariants of docs/architecture.md that a compiler doesn't check.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-#[path = "architecture/modules.rs"]
 mod modules;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use windlass_tests::{Group, scenarios};
 
 /// Crates that decide, and nothing else.
 const PURE: [&str; 7] = [
@@ -30,6 +30,19 @@ const IMPURE: [&str; 8] = [
     "rand",
 ];
 
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! {
+        pure_crates_reach_no_client_runtime_or_clock,
+        no_modules_import_each_other,
+        the_layers_of_the_hub_are_as_documented,
+        one_writer_and_one_clock,
+        every_select_is_biased,
+        a_select_without_bias_is_found,
+        modules::a_cycle_is_found_whatever_hides_it,
+    };
+    vec![list.build()]
+}
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
@@ -37,7 +50,6 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-#[test]
 fn pure_crates_reach_no_client_runtime_or_clock() {
     for package in PURE {
         let output = Command::new(env!("CARGO"))
@@ -82,7 +94,6 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-#[test]
 fn no_modules_import_each_other() {
     let mut checked = 0;
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
@@ -94,7 +105,6 @@ fn no_modules_import_each_other() {
     assert!(checked > 10);
 }
 
-#[test]
 fn the_layers_of_the_hub_are_as_documented() {
     let page = std::fs::read_to_string(root().join("docs/architecture.md")).unwrap();
     let (_, table) = page.split_once("| module of `crates/hub/src`").unwrap();
@@ -117,7 +127,6 @@ fn the_layers_of_the_hub_are_as_documented() {
 }
 
 /// Only the writer sends writes, and only the clock module knows the time: nobody else names their tools.
-#[test]
 fn one_writer_and_one_clock() {
     let rules = [
         ("PostParams", "crates/cluster/src/writer.rs"),
@@ -144,5 +153,48 @@ fn one_writer_and_one_clock() {
                 "{name} uses {word}; only {only} may"
             );
         }
+    }
+}
+
+/// For each `select!` outside of test code: whether it is `biased`.
+fn selects(text: &str) -> Vec<bool> {
+    let tokens = modules::tokens(text);
+    let calls = tokens
+        .windows(5)
+        .filter(|call| call[..2] == ["select", "!"] && call[2] != "=");
+    calls.map(|call| call[3..] == ["biased", ";"]).collect()
+}
+
+/// Without `biased`, tokio picks a branch at random, and a simulation can't replay a seed.
+fn every_select_is_biased() {
+    let mut checked = 0;
+    for entry in std::fs::read_dir(root().join("crates")).unwrap() {
+        let source = entry.unwrap().path().join("src");
+        let mut files = Vec::new();
+        sources(&source, &mut files);
+        files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
+        for file in files {
+            let found = selects(&std::fs::read_to_string(&file).unwrap());
+            assert!(
+                !found.contains(&false),
+                "{} has a select! that doesn't start with `biased;`",
+                file.display()
+            );
+            checked += found.len();
+        }
+    }
+    assert!(checked > 10, "only {checked} uses of select! were found");
+}
+
+fn a_select_without_bias_is_found() {
+    let cases: [(&str, &[bool]); 5] = [
+        ("tokio::select! { biased; () = a => {} }", &[true]),
+        ("tokio::select! { () = a => {} }", &[false]),
+        ("select!(// biased;\n () = a => {})", &[false]),
+        ("if select != other { 1 }", &[]),
+        ("#[cfg(test)] fn f() { select! { () = a => {} } }", &[]),
+    ];
+    for (text, expected) in cases {
+        assert_eq!(selects(text), expected, "{text}");
     }
 }

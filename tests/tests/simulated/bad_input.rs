@@ -1,9 +1,10 @@
 //! What is wrong is said where it is wrong, harms nothing else, and is over once it is mended.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, condition, eventually, within};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
+
+use crate::fleets;
 
 const GOOD: &str = "good";
 /// Refusals are tried again with a growing pause.
@@ -58,24 +59,25 @@ fn others_go_on(fleet: &Fleet, members: &[&str], change: &str) {
     });
 }
 
-#[test]
-fn bad_input_is_told_and_harms_nothing_else() {
-    let mut fleet = Fleet::up("bad-input", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
-    fleet.join("member-1");
-    fleet.join("member-2");
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_kind_that_there_is_not,
+        a_selector_that_matches_nothing,
+        reserved_namespaces,
+        more_than_can_be_stored,
+        what_a_member_refuses,
+        long_names,
+        a_member_that_hangs,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("bad-input", &["member-1", "member-2"]);
     fleet.apply("hub", &(namespace(GOOD) + &config(GOOD, "c", "first")));
     fleet.apply("hub", &of_namespace(GOOD));
     eventually("the good one is placed", || is_available(&fleet, GOOD));
-    a_kind_that_there_is_not(&fleet);
-    a_selector_that_matches_nothing(&fleet);
-    reserved_namespaces(&fleet);
-    more_than_can_be_stored(&fleet);
-    what_a_member_refuses(&fleet);
-    long_names(&fleet);
-    a_member_that_hangs(&fleet);
+    fleet
 }
 
 fn a_kind_that_there_is_not(fleet: &Fleet) {

@@ -1,16 +1,14 @@
 //! Member clusters on a real fleet: credentials that change, and clusters that leave and come back.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-#[path = "clusters/dying.rs"]
 mod dying;
-#[path = "clusters/profiles.rs"]
 mod profiles;
-#[path = "clusters/refused.rs"]
 mod refused;
 
 use k8s_openapi::ByteString;
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -50,12 +48,31 @@ spec:
     )
 }
 
-#[test]
-fn clusters_change_leave_and_come_back() {
-    let mut fleet = Fleet::up("clusters", 3);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    refused::member_clusters(&fleet);
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        refused::invalid_member_clusters_are_refused,
+        a_cluster_can_not_join_under_a_second_name,
+        taints_keep_new_placements_away,
+        profiles::cluster_profiles_are_kept,
+        credentials_are_rotated,
+        a_token_that_is_not_accepted_is_told_and_mended,
+        a_token_is_renewed_when_it_is_due,
+        a_kubeconfig_that_reaches_outside_is_refused,
+        a_placement_can_not_decide_any_more,
+        a_purged_cluster_keeps_what_was_there_before after [a_placement_can_not_decide_any_more],
+        a_cluster_that_left_comes_back after [a_purged_cluster_keeps_what_was_there_before],
+        a_cluster_that_is_still_leaving_is_waited_for after [a_cluster_that_left_comes_back],
+        an_unreachable_cluster_leaves_things_behind_and_says_so after [
+            cluster_profiles_are_kept,
+            a_cluster_that_left_comes_back,
+        ],
+        a_cluster_that_was_given_up_comes_back after [an_unreachable_cluster_leaves_things_behind_and_says_so],
+    };
+    vec![list.build(), dying::tests()]
+}
+
+fn set_up() -> Fleet {
+    let mut fleet = fleets::with_crds("clusters", MEMBERS.len());
     fleet.start_hub();
     fleet.apply("member-1", BEFORE);
     // With no more rights there than it needs, for what is placed and for itself.
@@ -63,9 +80,17 @@ fn clusters_change_leave_and_come_back() {
     std::fs::write(&rights, RIGHTS).unwrap();
     fleet.join_with("member-1", &["--rights", &rights.to_string_lossy()]);
     std::fs::remove_file(&rights).unwrap();
-    for member in &MEMBERS[1..] {
-        fleet.join(member);
+    fleets::join(&fleet, &MEMBERS[1..]);
+    fleet.apply("hub", APPS);
+    fleet.apply("hub", &placement("app"));
+    fleet.apply("hub", &placement("old"));
+    for name in ["app", "old"] {
+        eventually("everything is placed", || is_on(&fleet, name, &MEMBERS));
     }
+    fleet
+}
+
+fn a_cluster_can_not_join_under_a_second_name(fleet: &Fleet) {
     let (hub, first) = (fleet.kubeconfig("hub"), fleet.kubeconfig("member-1"));
     let again = [
         "join",
@@ -80,24 +105,6 @@ fn clusters_change_leave_and_come_back() {
         error.contains("already in the fleet as member-1"),
         "{error}"
     );
-    fleet.apply("hub", APPS);
-    fleet.apply("hub", &placement("app"));
-    fleet.apply("hub", &placement("old"));
-    for name in ["app", "old"] {
-        eventually("everything is placed", || is_on(&fleet, name, &MEMBERS));
-    }
-    taints_keep_new_placements_away(&fleet);
-    profiles::are_kept(&fleet);
-    credentials_are_rotated(&fleet);
-    a_token_that_is_not_accepted_is_told_and_mended(&fleet);
-    a_token_is_renewed_when_it_is_due(&fleet);
-    a_kubeconfig_that_reaches_outside_is_refused(&fleet);
-    a_placement_can_not_decide_any_more(&fleet);
-    a_purged_cluster_keeps_what_was_there_before(&fleet);
-    a_cluster_that_left_comes_back(&fleet);
-    a_cluster_that_is_still_leaving_is_waited_for(&fleet);
-    an_unreachable_cluster_leaves_things_behind_and_says_so(&mut fleet);
-    a_cluster_that_was_given_up_comes_back(&fleet);
 }
 
 /// Whether a placement is available on exactly these clusters.
@@ -231,6 +238,16 @@ fn a_token_is_renewed_when_it_is_due(fleet: &Fleet) {
         value.and_then(|value| value.parse::<i64>().ok())
     };
     eventually("it is known when the token expires", || expiry().is_some());
+    // Expiry times are whole seconds, so a token from the same second would not expire later.
+    let issued = fleet.get(
+        "hub",
+        &secret_of("member-2"),
+        "{.metadata.annotations.windlass\\.dev/token-issued}",
+    );
+    let issued: jiff::Timestamp = issued.parse().unwrap();
+    eventually("the token is from an earlier second", || {
+        windlass_cluster::clock::precise_now().as_second() > issued.as_second() + 1
+    });
     let (before, expired) = (stored(fleet, "member-2"), expiry());
     fleet.kubectl(
         "hub",
@@ -335,12 +352,13 @@ fn stuck_condition(fleet: &Fleet, type_: &str, field: &str) -> String {
 
 fn a_purged_cluster_keeps_what_was_there_before(fleet: &Fleet) {
     fleet.kubectl("member-1", "create cm foreign -n app");
-    let said = fleet.leave("member-1", &["--purge", "--timeout", "8"]);
-    let said = said.unwrap_err();
-    assert!(
-        said.contains("has not left within 8 s: ") && said.contains("holds ConfigMap foreign"),
-        "{said}"
-    );
+    // A busy hub may not have reported the reason when the first attempt times out.
+    eventually("the command names what holds the cluster", || {
+        let said = fleet.leave("member-1", &["--purge", "--timeout", "8"]);
+        let said = said.unwrap_err();
+        assert!(said.contains("has not left within 8 s: "), "{said}");
+        said.contains("holds ConfigMap foreign")
+    });
     fleet.kubectl("member-1", "delete cm foreign -n app");
     let said = fleet.leave("member-1", &["--purge"]).unwrap();
     for words in [

@@ -1,13 +1,12 @@
 //! Evictions and disruption budgets. Drains are in `real_servers/drains.rs`.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-#[path = "evictions/apps.rs"]
 mod apps;
 
 use serde_json::Value;
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 use self::apps::{app, budget, is_whole, place};
+use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -39,21 +38,22 @@ fn binding(fleet: &Fleet, placement: &str, cluster: &str) -> String {
     fleet.get("hub", &what, &path)
 }
 
-#[test]
-fn evictions_keep_to_budgets() {
-    let mut fleet = Fleet::up("evictions", 3);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        what_makes_no_sense_is_refused,
+        a_budget_is_kept,
+        an_eviction_can_wait after [what_makes_no_sense_is_refused],
+        evictions_from_a_backup_evict_nothing after [a_budget_is_kept, an_eviction_can_wait],
+        what_is_on_its_way_does_not_get_around_a_budget,
+        evictions_work_under_external,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("evictions", &MEMBERS);
     place(&fleet);
-    what_makes_no_sense_is_refused(&fleet);
-    a_budget_is_kept(&fleet);
-    an_eviction_can_wait(&fleet);
-    evictions_from_a_backup_evict_nothing(&fleet);
-    what_is_on_its_way_does_not_get_around_a_budget(&fleet);
-    evictions_work_under_external(&fleet);
+    fleet
 }
 
 fn what_makes_no_sense_is_refused(fleet: &Fleet) {

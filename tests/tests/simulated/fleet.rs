@@ -1,9 +1,10 @@
 //! One placement's life on a real fleet: a hub and three members, as a user would see it with kubectl.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, condition, eventually, within};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
+
+use crate::fleets;
 
 const APP: &str = r"
 apiVersion: v1
@@ -64,29 +65,32 @@ fn on_every_member(fleet: &Fleet, what: &str, path: &str, expected: &str) -> boo
         .all(|member| fleet.get(member, what, path) == expected)
 }
 
-#[test]
-fn a_placement_lives_on_a_real_fleet() {
-    let mut fleet = Fleet::up("fleet", 3);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        places_everything,
+        joining_twice_changes_nothing,
+        bad_objects_are_refused_with_the_field,
+        changes_roll_and_fields_that_leave_go after [places_everything],
+        edits_on_a_member_are_put_back after [places_everything],
+        what_is_no_longer_selected_is_pruned after [changes_roll_and_fields_that_leave_go],
+        a_restart_over_a_settled_fleet_writes_nothing after [
+            edits_on_a_member_are_put_back,
+            what_is_no_longer_selected_is_pruned,
+        ],
+        external_follows_hand_edits,
+        a_member_that_is_down_is_unhealthy_and_recovers,
+        adopted_objects_survive_the_placement,
+        deleting_the_placement_removes_what_it_placed after [places_everything],
+        a_cluster_leaves_with_its_workloads_in_place,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("fleet", &MEMBERS);
     fleet.apply("hub", APP);
     fleet.apply("hub", PLACEMENT);
-    places_everything(&fleet);
-    joining_twice_changes_nothing(&fleet);
-    bad_objects_are_refused_with_the_field(&fleet);
-    changes_roll_and_fields_that_leave_go(&fleet);
-    edits_on_a_member_are_put_back(&fleet);
-    what_is_no_longer_selected_is_pruned(&fleet);
-    a_restart_over_a_settled_fleet_writes_nothing(&mut fleet);
-    external_follows_hand_edits(&fleet);
-    a_member_that_is_down_is_unhealthy_and_recovers(&fleet);
-    adopted_objects_survive_the_placement(&fleet);
-    deleting_the_placement_removes_what_it_placed(&fleet);
-    a_cluster_leaves_with_its_workloads_in_place(&fleet);
+    fleet
 }
 
 fn places_everything(fleet: &Fleet) {

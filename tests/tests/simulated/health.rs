@@ -1,21 +1,27 @@
 //! What custom resources say of themselves on their clusters decides about the placement. The test
 //! writes their statuses as their controllers would.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const NO_SECRET: &str = "Secret shop/openai is not there; create it";
 
-#[test]
-fn health_rolls_up() {
-    let mut fleet = Fleet::up("health", 2);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        what_says_nothing_is_not_tracked,
+        what_is_under_way_and_what_failed_show_per_cluster after [what_says_nothing_is_not_tracked],
+        what_is_scaled_to_zero_is_available_and_shows after [what_says_nothing_is_not_tracked],
+        a_rollout_holds_at_a_cluster_that_fails after [what_is_under_way_and_what_failed_show_per_cluster],
+        our_own_kinds_are_waited_for after [what_says_nothing_is_not_tracked],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("health", &MEMBERS);
     for manifest in [
         "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
         &crd("sites", "Site", "demo.example.com"),
@@ -27,11 +33,7 @@ fn health_rolls_up() {
     fleet.apply("hub", &site("a", 1));
     fleet.apply("hub", &site("quiet", 1));
     fleet.apply("hub", &placement());
-    what_says_nothing_is_not_tracked(&fleet);
-    what_is_under_way_and_what_failed_show_per_cluster(&fleet);
-    what_is_scaled_to_zero_is_available_and_shows(&fleet);
-    a_rollout_holds_at_a_cluster_that_fails(&fleet);
-    our_own_kinds_are_waited_for(&fleet);
+    fleet
 }
 
 /// A kind with a status of any form.

@@ -1,12 +1,10 @@
 //! What a placement goes through between its making and its end: floods of changes, deletion in every
 //! state, statuses that come back.
 #![allow(
-    clippy::unwrap_used,
     clippy::disallowed_methods,
-    reason = "a test that can't go on fails, and tells how long it took"
+    reason = "the flood may make more snapshots if it takes longer"
 )]
 
-#[path = "lifecycle/app.rs"]
 mod app;
 
 use std::time::{Duration, Instant};
@@ -16,9 +14,10 @@ use kube::api::{Api, Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, condition, eventually, root, within};
+use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios, within};
 
 use self::app::{content, is_available, placement, value};
+use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// How long the flood of the test lasts; `WINDLASS_TEST_FLOOD` sets another number of seconds.
@@ -43,40 +42,30 @@ fn is_gone(fleet: &Fleet, name: &str) -> bool {
         && left("crb,crs,csps").is_empty()
 }
 
-/// One part of a placement's life.
-type Step = fn(&Fleet);
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_flood_makes_few_snapshots_and_ends_everywhere,
+        history_is_bounded,
+        abandoned_objects_stay_and_are_nobodys,
+        a_cluster_that_is_not_selected_any_more_is_cleaned_up_all_the_same,
+        deleted_while_it_rolls,
+        deleted_and_made_anew_at_once,
+        deleted_without_the_kind_that_it_selects,
+        a_status_without_the_right_to_write_it,
+        a_status_comes_back_to_its_origin after [a_status_without_the_right_to_write_it],
+        deleted_while_a_member_is_down,
+        the_same_through_an_agent after [a_status_comes_back_to_its_origin],
+    };
+    vec![list.build()]
+}
 
-#[test]
-fn a_placement_ends_clean_whatever_goes_on() {
-    let mut fleet = Fleet::up("lifecycle", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+fn set_up() -> Fleet {
+    let mut fleet = fleets::with_crds("lifecycle", MEMBERS.len());
     fleet.apply("hub", THINGS);
     fleet.apply("member-1", THINGS);
     fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
-    let steps: [(&str, Step); 11] = [
-        ("flood", a_flood_makes_few_snapshots_and_ends_everywhere),
-        ("history", history_is_bounded),
-        ("abandon", abandoned_objects_stay_and_are_nobodys),
-        (
-            "deselect",
-            a_cluster_that_is_not_selected_any_more_is_cleaned_up_all_the_same,
-        ),
-        ("roll", deleted_while_it_rolls),
-        ("again", deleted_and_made_anew_at_once),
-        ("kind", deleted_without_the_kind_that_it_selects),
-        ("refused status", a_status_without_the_right_to_write_it),
-        ("status", a_status_comes_back_to_its_origin),
-        ("down", deleted_while_a_member_is_down),
-        ("agent", the_same_through_an_agent),
-    ];
-    for (name, step) in steps {
-        eprintln!("{name}");
-        step(&fleet);
-    }
+    fleets::join(&fleet, &MEMBERS);
+    fleet
 }
 
 /// A kind with a status, of both scopes.

@@ -11,6 +11,7 @@ mod bad_input;
 mod clusters;
 mod evictions;
 mod fleet;
+mod fleets;
 mod health;
 mod lifecycle;
 mod member;

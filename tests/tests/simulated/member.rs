@@ -1,12 +1,13 @@
 //! The apply engine on a real member: what others do to what we place, and what is hard to place.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod left;
 mod recreated;
 mod takeover;
 mod unwanted;
 
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBER: &str = "member-1";
 
@@ -50,37 +51,53 @@ fn on_member(line: &str) -> bool {
     line.contains(&format!("\"{MEMBER}\""))
 }
 
-#[test]
-fn the_engine_on_a_real_member() {
-    let mut fleet = Fleet::up("member", 1);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        every_kind_settles,
+        a_crd_and_its_resources_go_together,
+        a_crd_gets_another_version,
+        repeated_keys_are_merged,
+        a_restart_writes_nothing after [
+            every_kind_settles,
+            a_crd_and_its_resources_go_together,
+            repeated_keys_are_merged,
+        ],
+        takeover::takeover_is_refused_and_allowed,
+        takeover::what_was_taken_over_follows_its_manifest,
+        takeover::fields_of_the_peers_agent_are_ours,
+        recreated::a_new_object_of_the_same_name_is_a_new_one_on_clusters,
+        recreated::a_protected_placement_replaces_nothing,
+        recreated::statuses_on_the_hub_speak_of_its_generations,
+        left::autoscalers_keep_their_replicas,
+        left::named_fields_are_the_clusters after [autoscalers_keep_their_replicas],
+        unwanted::what_others_own_stays_and_is_told,
+        marks_are_put_back after [fields_of_the_peers_agent_are_ours],
+        a_quarrel_is_slow after [fields_of_the_peers_agent_are_ours],
+        conflicts_are_told,
+        the_applied_work_comes_back after [conflicts_are_told],
+        deleted_placements_leave_no_applied_work after [
+            every_kind_settles,
+            a_crd_and_its_resources_go_together,
+            repeated_keys_are_merged,
+            fields_of_the_peers_agent_are_ours,
+            named_fields_are_the_clusters,
+            the_applied_work_comes_back,
+        ],
+        one_of_two_equal_placements_has_it,
+        what_lost_its_owner_goes_too,
+        the_applied_work_of_another_name_is_not_shared,
+        unwanted::a_cluster_that_joins_again_has_what_was_placed,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let mut fleet = fleets::with_crds("member", 1);
     fleet.apply("hub", CRD);
     fleet.kubectl("hub", "wait --for=condition=Established crd --all");
     fleet.start_hub();
-    fleet.join(MEMBER);
-    every_kind_settles(&fleet);
-    a_crd_and_its_resources_go_together(&fleet);
-    a_crd_gets_another_version(&fleet);
-    repeated_keys_are_merged(&fleet);
-    a_restart_writes_nothing(&mut fleet);
-    takeover::takeover_is_refused_and_allowed(&fleet);
-    takeover::what_was_taken_over_follows_its_manifest(&fleet);
-    takeover::fields_of_the_peers_agent_are_ours(&fleet);
-    recreated::a_new_object_of_the_same_name_is_a_new_one_on_clusters(&mut fleet);
-    recreated::a_protected_placement_replaces_nothing(&fleet);
-    recreated::statuses_on_the_hub_speak_of_its_generations(&mut fleet);
-    left::autoscalers_keep_their_replicas(&fleet);
-    left::named_fields_are_the_clusters(&fleet);
-    unwanted::what_others_own_stays_and_is_told(&fleet);
-    marks_are_put_back(&fleet);
-    a_quarrel_is_slow(&fleet);
-    conflicts_are_told(&fleet);
-    the_applied_work_comes_back(&fleet);
-    one_of_two_equal_placements_has_it(&fleet);
-    what_lost_its_owner_goes_too(&mut fleet);
-    the_applied_work_of_another_name_is_not_shared(&fleet);
-    unwanted::a_cluster_that_joins_again_has_what_was_placed(&fleet);
+    fleets::join(&fleet, &[MEMBER]);
+    fleet
 }
 
 fn every_kind_settles(fleet: &Fleet) {
@@ -309,6 +326,9 @@ fn the_applied_work_comes_back(fleet: &Fleet) {
         is_available(fleet, "ssa") && failure(fleet, "ssa").is_empty()
     });
     assert_eq!(object(), config, "nothing was made anew");
+}
+
+fn deleted_placements_leave_no_applied_work(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp ssa custom dup kinds peer --timeout=90s");
     eventually("nothing is left", || {
         fleet

@@ -1,7 +1,8 @@
 //! Namespaced placements on a real fleet: what a team sees that has rights in one namespace only.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
 
 const APP: &str = r"
 apiVersion: v1
@@ -78,25 +79,32 @@ fn everywhere(fleet: &Fleet, what: &str, path: &str, expected: &str) -> bool {
     members.all(|member| fleet.get(member, what, path) == expected)
 }
 
-#[test]
-fn a_namespace_is_placed_by_those_who_own_it() {
-    let mut fleet = Fleet::up("namespaced", MEMBERS.len());
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_copy_of_the_status_can_be_read_in_the_namespace,
+        a_copy_that_is_refused_holds_nothing_up after [a_copy_of_the_status_can_be_read_in_the_namespace],
+        what_is_selected_is_placed,
+        changes_roll_and_what_is_gone_is_pruned after [what_is_selected_is_placed],
+        what_is_refused after [what_is_selected_is_placed],
+        what_goes_around_selection_is_refused after [what_is_selected_is_placed],
+        two_placements_with_one_name_do_not_meet after [what_is_selected_is_placed],
+        a_restart_writes_nothing after [two_placements_with_one_name_do_not_meet],
+        an_administrator_may_allow_rights,
+        a_namespace_goes_with_its_placements after [
+            two_placements_with_one_name_do_not_meet,
+            an_administrator_may_allow_rights,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("namespaced", &MEMBERS);
     fleet.apply("hub", APP);
-    a_copy_of_the_status_can_be_read_in_the_namespace(&fleet);
-    a_copy_that_is_refused_holds_nothing_up(&fleet);
-    what_is_selected_is_placed(&fleet);
-    changes_roll_and_what_is_gone_is_pruned(&fleet);
-    what_is_refused(&fleet);
-    what_goes_around_selection_is_refused(&fleet);
-    two_placements_with_one_name_do_not_meet(&fleet);
-    a_restart_writes_nothing(&mut fleet);
-    an_administrator_may_allow_rights(&mut fleet);
-    a_namespace_goes_with_its_placements(&fleet);
+    eventually("the namespace is on the members", || {
+        everywhere(&fleet, "ns web", "{.status.phase}", "Active")
+    });
+    fleet
 }
 
 fn copy(fleet: &Fleet, path: &str) -> String {

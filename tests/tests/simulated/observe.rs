@@ -1,12 +1,14 @@
 //! The hub seen from outside on a real fleet: metrics, events, and `windlass status --watch`.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::sync::Mutex;
 
 use windlass_tests::charts::{Reply, Web};
-use windlass_tests::{Fleet, eventually, root};
+use windlass_tests::{Fleet, Group, eventually, root, scenarios};
+
+use crate::fleets;
+
+const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
 const PLACEMENT: &str = r"
 apiVersion: placement.kubernetes-fleet.io/v1beta1
@@ -24,18 +26,18 @@ fn settings(value: &str) -> String {
     )
 }
 
-/// What the test has seen on the page of metrics.
-struct Metrics<'a> {
-    fleet: &'a Fleet,
-    names: RefCell<BTreeSet<String>>,
+/// A fleet, and the names that the scenarios have seen on its page of metrics.
+struct Metrics {
+    fleet: Fleet,
+    names: Mutex<BTreeSet<String>>,
 }
 
-impl Metrics<'_> {
+impl Metrics {
     fn page(&self) -> String {
         let page = self.fleet.http("/metrics").unwrap_or_default();
         let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE "));
         let names = types.filter_map(|line| line.split(' ').next());
-        self.names.borrow_mut().extend(names.map(str::to_owned));
+        self.names.lock().unwrap().extend(names.map(str::to_owned));
         page
     }
 
@@ -87,30 +89,36 @@ fn status(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
     fleet.windlass(&[&always, args].concat())
 }
 
-#[test]
-fn a_fleet_seen_from_outside() {
-    let mut fleet = Fleet::up("observe", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
-    fleet.join("member-1");
-    fleet.join("member-2");
-    let metrics = Metrics {
-        fleet: &fleet,
-        names: RefCell::default(),
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_failure_is_seen_and_vanishes,
+        quiet_makes_no_news after [a_failure_is_seen_and_vanishes],
+        a_report_has_nothing_selected_again after [a_failure_is_seen_and_vanishes],
+        a_change_is_followed_to_its_end after [a_failure_is_seen_and_vanishes],
+        a_lost_cluster_is_news,
+        a_run_that_waits_is_seen,
+        a_repository_of_addons_is_seen,
+        series_go_with_their_objects after [a_failure_is_seen_and_vanishes],
+        the_page_lists_what_is_served after [
+            a_change_is_followed_to_its_end,
+            a_lost_cluster_is_news,
+            a_run_that_waits_is_seen,
+            a_repository_of_addons_is_seen,
+            series_go_with_their_objects,
+        ],
     };
-    a_failure_is_seen_and_vanishes(&fleet, &metrics);
-    quiet_makes_no_news(&fleet);
-    a_report_has_nothing_selected_again(&fleet, &metrics);
-    a_change_is_followed_to_its_end(&fleet, &metrics);
-    a_lost_cluster_is_news(&fleet, &metrics);
-    a_run_that_waits_is_seen(&fleet, &metrics);
-    a_repository_of_addons_is_seen(&fleet, &metrics);
-    series_go_with_their_objects(&fleet, &metrics);
-    the_page_lists_what_is_served(&metrics);
+    vec![list.build()]
 }
 
-fn a_failure_is_seen_and_vanishes(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn set_up() -> Metrics {
+    Metrics {
+        fleet: fleets::joined("observe", &MEMBERS),
+        names: Mutex::default(),
+    }
+}
+
+fn a_failure_is_seen_and_vanishes(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}";
     fleet.apply("hub", namespace);
     fleet.apply("hub", &settings("1"));
@@ -191,20 +199,30 @@ fn a_failure_is_seen_and_vanishes(fleet: &Fleet, metrics: &Metrics<'_>) {
     }
 }
 
-fn quiet_makes_no_news(fleet: &Fleet) {
+fn quiet_makes_no_news(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     let count = |fleet: &Fleet| {
         let path = "{range.items[*]}{.metadata.resourceVersion}{\"\\n\"}{end}";
         fleet.get("hub", "events.events.k8s.io -n default", path)
     };
     let (before, news) = (count(fleet), events(fleet));
-    // Quiet is what is looked for, so nothing can be waited for.
-    std::thread::park_timeout(Duration::from_secs(5));
+    // Probes are what a hub does when nothing changes. Several rounds of them must cause no event.
+    let probes = |member: &str| {
+        let labels = [member, "resource=\"/version\"", "code=\"200\""];
+        metrics.value("windlass_api_requests_total", &labels)
+    };
+    for (member, start) in MEMBERS.map(|member| (member, probes(member).unwrap())) {
+        eventually("the hub has probed the member three more times", || {
+            probes(member) >= Some(start + 3.0)
+        });
+    }
     assert_eq!(count(fleet), before, "{news:#?}\n{:#?}", events(fleet));
 }
 
 /// It has the placement looked at, but what that selects is not looked up for it. For half a minute after the
 /// start the hub does so of itself, for kinds that may still come.
-fn a_report_has_nothing_selected_again(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn a_report_has_nothing_selected_again(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     let names = fleet.get("hub", "crb", "{.items[*].metadata.name}");
     let name = names.split(' ').next().unwrap();
     let count = |name: &str, labels: &[&str]| metrics.value(name, labels).unwrap();
@@ -227,7 +245,8 @@ fn a_report_has_nothing_selected_again(fleet: &Fleet, metrics: &Metrics<'_>) {
     });
 }
 
-fn a_change_is_followed_to_its_end(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn a_change_is_followed_to_its_end(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     let followed = std::thread::scope(|scope| {
         // A third cluster that does not exist yet keeps the rollout open while it is followed.
         fleet.kubectl(
@@ -267,7 +286,7 @@ fn a_change_is_followed_to_its_end(fleet: &Fleet, metrics: &Metrics<'_>) {
         ),
         None
     );
-    for cluster in ["member-1", "member-2"] {
+    for cluster in MEMBERS {
         assert_eq!(
             metrics.value("windlass_cluster_lagging_placements", &[cluster]),
             Some(0.0)
@@ -285,7 +304,8 @@ fn a_change_is_followed_to_its_end(fleet: &Fleet, metrics: &Metrics<'_>) {
     });
 }
 
-fn a_lost_cluster_is_news(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn a_lost_cluster_is_news(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     fleet.control("stop", "member-2");
     eventually("the cluster is unhealthy", || {
         metrics.value("windlass_member_healthy", &["member-2"]) == Some(0.0)
@@ -298,7 +318,8 @@ fn a_lost_cluster_is_news(fleet: &Fleet, metrics: &Metrics<'_>) {
     });
 }
 
-fn series_go_with_their_objects(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn series_go_with_their_objects(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     fleet.kubectl("hub", "delete crp shop --timeout=60s");
     eventually("no series tells of the placement", || {
         let page = metrics.page();
@@ -329,7 +350,8 @@ fn series_go_with_their_objects(fleet: &Fleet, metrics: &Metrics<'_>) {
 }
 
 /// An update run that waits for somebody has series, and they go with it.
-fn a_run_that_waits_is_seen(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn a_run_that_waits_is_seen(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     fleet.apply(
         "hub",
         "
@@ -379,7 +401,8 @@ spec: {placementName: staged, stagedRolloutStrategyName: asks, state: Run}
 }
 
 /// A repository of charts and an Addon of it that can't be made have series, which go with them.
-fn a_repository_of_addons_is_seen(fleet: &Fleet, metrics: &Metrics<'_>) {
+fn a_repository_of_addons_is_seen(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
     let web = Web::start();
     let index = "{apiVersion: v1, entries: {web: [{name: web, version: 1.0.0, urls: [web.tgz]}]}}";
     web.reply("/index.yaml", Reply::text(&format!("# Charts\n{index}")));
@@ -425,7 +448,7 @@ spec: {{chart: {{repository: charts, name: web}}, values: {{}}, namespace: pages
     });
 }
 
-fn the_page_lists_what_is_served(metrics: &Metrics<'_>) {
+fn the_page_lists_what_is_served(metrics: &Metrics) {
     let page = std::fs::read_to_string(root().join("docs/metrics.md")).unwrap();
     // What comes after is another process's, and is in its own suite.
     let (of_hub, _) = page.split_once("\n## The operator\n").unwrap();
@@ -435,5 +458,5 @@ fn the_page_lists_what_is_served(metrics: &Metrics<'_>) {
         .filter(|name| name.starts_with("windlass_") || name.starts_with("process_"))
         .map(str::to_owned)
         .collect();
-    assert_eq!(listed, *metrics.names.borrow());
+    assert_eq!(listed, *metrics.names.lock().unwrap());
 }

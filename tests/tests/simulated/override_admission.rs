@@ -1,13 +1,20 @@
 //! What the API server takes for an override, and what it refuses, by schema and CEL.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
-#[test]
-fn what_is_not_an_override_is_refused() {
-    let fleet = Fleet::up("override-admission", 0);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+use crate::fleets;
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        what_is_not_an_override_is_refused,
+        a_snapshot_stays_as_it_is,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::with_crds("override-admission", 0);
+    fleet.kubectl("hub", "wait --for=condition=Established crd --all");
     let everywhere = "
 apiVersion: placement.kubernetes-fleet.io/v1alpha1
 kind: ClusterResourceOverride
@@ -22,7 +29,10 @@ spec:
             .try_kubectl("hub", "apply -f -", Some(everywhere))
             .is_ok()
     });
+    fleet
+}
 
+fn what_is_not_an_override_is_refused(fleet: &Fleet) {
     let good = "{clusterSelector: {clusterSelectorTerms: []}, overrideType: Delete}";
     let every = "clusterSelector: {clusterSelectorTerms: []}";
     let patch_of =
@@ -153,7 +163,6 @@ spec: {{clusterResourceSelectors: [{selector}], policy: {{overrideRules: [{rule}
     let unpinned = "patch clusterresourceoverride everywhere --type json -p [{\"op\":\"remove\",\"path\":\"/spec/placement\"}]";
     let said = fleet.try_kubectl("hub", unpinned, None).unwrap_err();
     assert!(said.contains("placement is immutable"), "{said}");
-    a_snapshot_stays_as_it_is(&fleet);
 }
 
 fn a_snapshot_stays_as_it_is(fleet: &Fleet) {

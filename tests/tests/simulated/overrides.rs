@@ -1,10 +1,11 @@
 //! What differs per cluster, on a real fleet: overrides, variables, envelopes, and what is wrong with them.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod envelopes;
 mod unstored;
 
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -83,29 +84,35 @@ fn is_available(fleet: &Fleet, placement: &str) -> bool {
     condition(fleet, placement, "Available", "status") == "True"
 }
 
-#[test]
-fn clusters_differ_as_they_are_told_to() {
-    let mut fleet = Fleet::up("overrides", 3);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        labels_and_variables,
+        a_label_of_a_cluster_changes after [labels_and_variables],
+        left_out_and_back after [labels_and_variables],
+        a_bad_patch_stops_its_cluster_only,
+        unstored::what_can_not_be_stored_stops_what_it_would_change,
+        an_override_that_goes_ends_clean after [left_out_and_back],
+        envelopes::envelopes_travel_and_take_no_effect_on_the_hub,
+        envelopes::bad_envelopes_are_reported after [envelopes_travel_and_take_no_effect_on_the_hub],
+        namespaced_placements_keep_to_their_rights,
+        at_rest_nothing_is_written after [
+            a_bad_patch_stops_its_cluster_only,
+            envelopes_travel_and_take_no_effect_on_the_hub,
+            namespaced_placements_keep_to_their_rights,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("overrides", &MEMBERS);
     for (member, env) in MEMBERS.iter().zip(["test", "prod", "prod"]) {
-        fleet.join(member);
         fleet.kubectl(
             "hub",
             &format!("label membercluster {member} env={env} tier=t-{member}"),
         );
     }
-    labels_and_variables(&fleet);
-    a_label_of_a_cluster_changes(&fleet);
-    left_out_and_back(&fleet);
-    a_bad_patch_stops_its_cluster_only(&mut fleet);
-    unstored::what_can_not_be_stored_stops_what_it_would_change(&fleet);
-    an_override_that_goes_ends_clean(&fleet);
-    envelopes::travel_and_take_no_effect_on_the_hub(&fleet);
-    envelopes::bad_ones_are_told(&fleet);
-    namespaced_placements_keep_to_their_rights(&fleet);
-    at_rest_nothing_is_written(&mut fleet);
+    fleet
 }
 
 fn labels_and_variables(fleet: &Fleet) {

@@ -1,9 +1,12 @@
 //! What runs on clusters stays until somebody asks for its end: protected placements, placements that are missing, and
 //! the deletion of their kind. Each case compares the placed objects before and after.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
+
+use std::ops::{Deref, DerefMut};
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const CLUSTERS: &str = "policy: {placementType: PickAll}
   strategy: {rollingUpdate: {maxUnavailable: '100%'}}";
@@ -126,12 +129,51 @@ fn protect(fleet: &Fleet, name: &str, yes: bool) {
     fleet.kubectl("hub", &format!("annotate crp {name} {PROTECT}{value}"));
 }
 
-#[test]
-fn nothing_goes_that_nobody_gave_up() {
-    let mut fleet = Fleet::up("protect", 1);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
-    fleet.join("member-1");
+struct Fixture {
+    agents: Agents,
+    fleet: Fleet,
+}
+
+impl Deref for Fixture {
+    type Target = Fleet;
+
+    fn deref(&self) -> &Fleet {
+        &self.fleet
+    }
+}
+
+impl DerefMut for Fixture {
+    fn deref_mut(&mut self) -> &mut Fleet {
+        &mut self.fleet
+    }
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_namespace_deleted_by_mistake_stays_on_the_clusters,
+        a_protected_placement_waits,
+        a_placement_without_its_finalizer_leaves_all,
+        a_protected_placement_outlives_its_namespace,
+        the_agent_removes_only_what_was_given_up after [
+            a_namespace_deleted_by_mistake_stays_on_the_clusters,
+            a_protected_placement_waits,
+            a_placement_without_its_finalizer_leaves_all,
+        ],
+        a_placement_made_anew_replaces_nothing_by_itself,
+        a_deleted_kind_takes_nothing_along,
+        a_deleted_kind_of_clusters_takes_nothing_along,
+        the_agent_removes_nothing_when_placements_or_kinds_are_lost after [
+            a_protected_placement_waits,
+            a_placement_made_anew_replaces_nothing_by_itself,
+            a_deleted_kind_takes_nothing_along,
+            a_deleted_kind_of_clusters_takes_nothing_along,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fixture {
+    let fleet = fleets::joined("protect", &["member-1"]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", AGENT);
     eventually("both clusters have joined", || {
@@ -141,17 +183,18 @@ fn nothing_goes_that_nobody_gave_up() {
     for name in ["kept", "held", "lost", "kind"] {
         place(&fleet, name);
     }
-    a_namespace_deleted_by_mistake_stays_on_the_clusters(&mut fleet);
-    a_protected_placement_waits(&fleet);
-    a_placement_without_its_finalizer_leaves_all(&mut fleet);
-    a_protected_placement_outlives_its_namespace(&fleet);
+    Fixture { agents, fleet }
+}
+
+fn the_agent_removes_only_what_was_given_up(Fixture { agents, .. }: &Fixture) {
     assert_eq!(
         agents.removed().into_iter().collect::<Vec<_>>(),
         ["fleet-member-agent-1/held-work"]
     );
-    a_placement_made_anew_replaces_nothing_by_itself(&mut fleet);
-    a_deleted_kind_takes_nothing_along(&fleet);
-    a_deleted_kind_of_clusters_takes_nothing_along(&fleet);
+}
+
+fn the_agent_removes_nothing_when_placements_or_kinds_are_lost(Fixture { agents, .. }: &Fixture) {
+    // The one is the Work of the protected placement, which was given up.
     assert_eq!(agents.removed().len(), 1);
 }
 

@@ -1,13 +1,16 @@
 //! A hub that was restored from a backup: what clusters keep is listed and accepted, either way; what no placement
 //! stands for is adopted or deleted. What runs on the members keeps its UIDs and generations.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
 
 use serde_json::Value;
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+const APPS: [&str; 4] = ["web", "shop", "lost", "left"];
 /// What only the later version has, and no output may show.
 const SECRET: &str = "only-for-the-app";
 
@@ -129,31 +132,97 @@ fn command(fleet: &Fleet, args: &str) -> Result<String, String> {
     said
 }
 
-#[test]
-fn what_clusters_have_outlives_the_hubs_memory() {
-    let mut fleet = Fleet::up("recover", 2);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
+struct Fixture {
+    fleet: Fleet,
+    /// The [`identities`] on each member before the hub lost its placements.
+    before: [BTreeMap<String, String>; 2],
+}
+
+impl Fixture {
+    fn assert_unchanged(&self, names: &[&str]) {
+        for (member, before) in MEMBERS.iter().zip(&self.before) {
+            let now = identities(&self.fleet, member, names);
+            assert!(now.len() >= 5 * names.len(), "{now:?}");
+            for (object, identity) in &now {
+                assert_eq!(before.get(object), Some(identity), "{object} on {member}");
+            }
+        }
     }
-    what_goes_is_not_made_anew(&mut fleet);
-    let all = ["web", "shop", "lost", "left"];
-    for name in all {
+}
+
+impl Deref for Fixture {
+    type Target = Fleet;
+
+    fn deref(&self) -> &Fleet {
+        &self.fleet
+    }
+}
+
+impl DerefMut for Fixture {
+    fn deref_mut(&mut self) -> &mut Fleet {
+        &mut self.fleet
+    }
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        what_goes_is_not_made_anew,
+        what_clusters_have_outlives_the_hubs_memory,
+        recover_shows_what_the_hubs_version_would_change after [what_clusters_have_outlives_the_hubs_memory],
+        accepting_the_hubs_version_delivers_it after [what_clusters_have_outlives_the_hubs_memory],
+        accepting_the_clusters_version_changes_only_the_hub after [what_clusters_have_outlives_the_hubs_memory],
+        orphans_are_listed_and_not_deleted_by_mistake after [
+            accepting_the_hubs_version_delivers_it,
+            accepting_the_clusters_version_changes_only_the_hub,
+        ],
+        an_adopted_orphan_is_placed_again_unchanged after [what_clusters_have_outlives_the_hubs_memory],
+        a_deleted_orphan_goes_from_one_cluster_only after [
+            accepting_the_hubs_version_delivers_it,
+            accepting_the_clusters_version_changes_only_the_hub,
+            an_adopted_orphan_is_placed_again_unchanged,
+        ],
+        changes_reach_the_members_after_the_recovery after [
+            accepting_the_hubs_version_delivers_it,
+            accepting_the_clusters_version_changes_only_the_hub,
+            an_adopted_orphan_is_placed_again_unchanged,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fixture {
+    Fixture {
+        fleet: fleets::joined("recover", &MEMBERS),
+        before: Default::default(),
+    }
+}
+
+fn has(fleet: &Fleet, name: &str, wanted: &str) -> bool {
+    MEMBERS
+        .iter()
+        .all(|member| value(fleet, member, name) == wanted)
+}
+
+fn is_available(fleet: &Fleet, name: &str) -> bool {
+    condition(fleet, name, "Available", "status") == "True"
+}
+
+/// The status of the condition `VersionKept` on each binding of a placement.
+fn kept(fleet: &Fleet, name: &str) -> String {
+    let of_it = format!("crb -l kubernetes-fleet.io/parent-CRP={name}");
+    let path = "{.items[*].status.conditions[?(@.type==\"VersionKept\")].status}";
+    fleet.get("hub", &of_it, path)
+}
+
+fn place_two_versions(fleet: &Fleet) {
+    for name in APPS {
         fleet.apply("hub", &content(name, "1"));
         fleet.apply("hub", &placement(name));
     }
-    let has = |fleet: &Fleet, name: &str, wanted: &str| {
-        MEMBERS
-            .iter()
-            .all(|member| value(fleet, member, name) == wanted)
-    };
-    let is_available =
-        |fleet: &Fleet, name: &str| condition(fleet, name, "Available", "status") == "True";
     eventually("all is placed", || {
-        all.iter().all(|name| has(&fleet, name, "1"))
+        APPS.iter().all(|name| has(fleet, name, "1"))
     });
-    for name in all {
+    for name in APPS {
         fleet.apply("hub", &content(name, "2"));
         fleet.apply("hub", &addition(name));
     }
@@ -162,26 +231,22 @@ fn what_clusters_have_outlives_the_hubs_memory() {
             let uid = fleet.get(member, &format!("secret new -n {name}"), "{.metadata.uid}");
             !uid.is_empty()
         };
-        all.iter().all(|name| {
-            has(&fleet, name, "2")
+        APPS.iter().all(|name| {
+            has(fleet, name, "2")
                 && MEMBERS.iter().all(|member| new(member, name))
-                && is_available(&fleet, name)
+                && is_available(fleet, name)
         })
     });
-    let before = MEMBERS.map(|member| identities(&fleet, member, &all));
-    let unchanged = |fleet: &Fleet, names: &[&str]| {
-        for (member, before) in MEMBERS.iter().zip(&before) {
-            let now = identities(fleet, member, names);
-            assert!(now.len() >= 5 * names.len(), "{now:?}");
-            for (object, identity) in &now {
-                assert_eq!(before.get(object), Some(identity), "{object} on {member}");
-            }
-        }
-    };
+}
+
+fn what_clusters_have_outlives_the_hubs_memory(fixture: &mut Fixture) {
+    let fleet = &mut fixture.fleet;
+    place_two_versions(fleet);
+    fixture.before = MEMBERS.map(|member| identities(fleet, member, &APPS));
 
     // As from a backup of the first version: two placements are older, two were not there yet.
     fleet.kill_hub();
-    lose_all(&fleet);
+    lose_all(fleet);
     for name in ["web", "shop"] {
         fleet.apply("hub", &content(name, "1"));
         fleet.kubectl("hub", &format!("delete secret new -n {name}"));
@@ -189,21 +254,18 @@ fn what_clusters_have_outlives_the_hubs_memory() {
     }
     fleet.kubectl("hub", "delete ns lost left");
     fleet.start_hub();
-    let kept = |name: &str| {
-        let of_it = format!("crb -l kubernetes-fleet.io/parent-CRP={name}");
-        let path = "{.items[*].status.conditions[?(@.type==\"VersionKept\")].status}";
-        fleet.get("hub", &of_it, path)
-    };
     eventually("the hub has found out what it does not know", || {
-        kept("web") == "True True" && kept("shop") == "True True"
+        kept(fleet, "web") == "True True" && kept(fleet, "shop") == "True True"
     });
-    unchanged(&fleet, &all);
+    fixture.assert_unchanged(&APPS);
     println!(
         "{} writes on the hub after the restore of 2 placements",
-        fleet.writes_on_hub()
+        fixture.writes_on_hub()
     );
+}
 
-    let text = recover(&fleet, "").unwrap();
+fn recover_shows_what_the_hubs_version_would_change(fleet: &Fleet) {
+    let text = recover(fleet, "").unwrap();
     for part in [
         "web         member-1   0   ",
         "What the hub's version changes for shop on member-1, member-2:",
@@ -213,11 +275,13 @@ fn what_clusters_have_outlives_the_hubs_memory() {
     ] {
         assert!(text.contains(part), "{part}");
     }
-    let status = command(&fleet, "status web").unwrap();
+    let status = command(fleet, "status web").unwrap();
     assert!(status.contains("windlass recover web"), "{status}");
+}
 
-    recover(&fleet, "web --accept hub").unwrap();
-    assert!(has(&fleet, "web", "1"), "the hub's version is delivered");
+fn accepting_the_hubs_version_delivers_it(fleet: &Fleet) {
+    recover(fleet, "web --accept hub").unwrap();
+    assert!(has(fleet, "web", "1"), "the hub's version is delivered");
     let secret = |member| fleet.get(member, "secret new -n web", "{.metadata.ownerReferences}");
     assert_eq!(
         secret("member-1"),
@@ -229,46 +293,59 @@ fn what_clusters_have_outlives_the_hubs_memory() {
             .get("member-1", "secret new -n web", "{.metadata.uid}")
             .is_empty()
     );
+}
 
-    recover(&fleet, "shop --accept cluster").unwrap();
-    assert_eq!(value(&fleet, "hub", "shop"), "2");
-    assert_eq!(kept("shop"), "");
-    unchanged(&fleet, &["shop"]);
+fn accepting_the_clusters_version_changes_only_the_hub(fixture: &Fixture) {
+    let fleet = &fixture.fleet;
+    recover(fleet, "shop --accept cluster").unwrap();
+    assert_eq!(value(fleet, "hub", "shop"), "2");
+    assert_eq!(kept(fleet, "shop"), "");
+    fixture.assert_unchanged(&["shop"]);
+}
 
-    let listed = command(&fleet, "orphans").unwrap();
+fn orphans_are_listed_and_not_deleted_by_mistake(fixture: &Fixture) {
+    let fleet = &fixture.fleet;
+    let listed = command(fleet, "orphans").unwrap();
     for part in ["left-work", "lost-work"] {
         assert_eq!(listed.matches(part).count(), 2, "on both members");
     }
     assert!(!listed.contains("web-work") && !listed.contains("shop-work"));
-    let refused = command(&fleet, "orphans delete shop-work --cluster member-1 --yes");
+    let refused = command(fleet, "orphans delete shop-work --cluster member-1 --yes");
     assert!(
         refused
             .unwrap_err()
             .contains("it belongs to a binding on the hub")
     );
-    let asked = command(&fleet, "orphans delete left-work --cluster member-1");
+    let asked = command(fleet, "orphans delete left-work --cluster member-1");
     assert!(asked.unwrap_err().contains("confirm with --yes"));
-    unchanged(&fleet, &["shop", "lost", "left"]);
+    fixture.assert_unchanged(&["shop", "lost", "left"]);
+}
 
-    command(&fleet, "orphans adopt lost-work --cluster member-1").unwrap();
+fn an_adopted_orphan_is_placed_again_unchanged(fixture: &Fixture) {
+    let fleet = &fixture.fleet;
+    command(fleet, "orphans adopt lost-work --cluster member-1").unwrap();
     eventually("what was lost is placed again", || {
-        is_available(&fleet, "lost")
+        is_available(fleet, "lost")
     });
-    unchanged(&fleet, &["shop", "lost", "left"]);
+    fixture.assert_unchanged(&["shop", "lost", "left"]);
+}
 
-    command(&fleet, "orphans delete left-work --cluster member-1 --yes").unwrap();
+fn a_deleted_orphan_goes_from_one_cluster_only(fleet: &Fleet) {
+    command(fleet, "orphans delete left-work --cluster member-1 --yes").unwrap();
     assert_eq!(fleet.get("member-1", "ns left", "{.metadata.uid}"), "");
     assert!(
         !fleet
             .get("member-2", "ns left", "{.metadata.uid}")
             .is_empty()
     );
-    let listed = command(&fleet, "orphans").unwrap();
+    let listed = command(fleet, "orphans").unwrap();
     assert!(
         listed.contains("member-2") && !listed.contains("member-1"),
         "{listed}"
     );
+}
 
+fn changes_reach_the_members_after_the_recovery(fleet: &Fleet) {
     for name in ["web", "shop", "lost"] {
         fleet.apply(
             "hub",

@@ -1,14 +1,12 @@
 //! Several hub processes on a real fleet: one acts, and another takes over however that one ends.
-#![allow(
-    clippy::unwrap_used,
-    clippy::disallowed_methods,
-    reason = "a test that can't go on fails, and it measures"
-)]
 
 use std::cell::RefCell;
-use std::time::{Duration, Instant};
+use std::process::ExitStatus;
 
-use windlass_tests::{Fleet, HubProcess, eventually, within};
+use jiff::Timestamp;
+use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -20,6 +18,19 @@ const SHORT: [&str; 6] = [
     "3",
     "--leader-retry-period",
     "1",
+];
+
+/// A lease that doesn't expire during a test, so another process gets it only if its holder releases it.
+const LONG: [&str; 2] = ["--leader-lease-duration", "600"];
+
+/// A standby that doesn't poll during a test, so only its watch can tell it that the lease is free.
+const PATIENT: [&str; 6] = [
+    "--leader-lease-duration",
+    "900",
+    "--leader-renew-deadline",
+    "600",
+    "--leader-retry-period",
+    "120",
 ];
 
 fn placed(name: &str, data: &str) -> String {
@@ -50,12 +61,36 @@ fn is_available(fleet: &Fleet, name: &str, index: &str) -> bool {
     fleet.get("hub", &format!("crp {name}"), path) == format!("{index}True")
 }
 
-fn holder(fleet: &Fleet) -> String {
+fn lease(fleet: &Fleet, field: &str) -> String {
     fleet.get(
         "hub",
         "lease windlass-hub -n fleet-system",
-        "{.spec.holderIdentity}",
+        &format!("{{.spec.{field}}}"),
     )
+}
+
+fn holder(fleet: &Fleet) -> String {
+    lease(fleet, "holderIdentity")
+}
+
+/// How often a process has read the lease, according to its page of metrics.
+fn lease_reads(metrics: &str) -> u64 {
+    let parts = [
+        "windlass_api_requests_total{",
+        "resource=\"leases\"",
+        "verb=\"get\"",
+        "code=\"200\"",
+    ];
+    metrics
+        .lines()
+        .filter(|line| parts.iter().all(|part| line.contains(part)))
+        .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+        .sum()
+}
+
+fn exit_status(hub: &mut HubProcess) -> ExitStatus {
+    eventually("the process ends", || hub.ended().is_some());
+    hub.ended().unwrap()
 }
 
 /// A process that stands by, with all that it has to know read.
@@ -85,63 +120,78 @@ fn leads_alone(fleet: &Fleet, flags: &[&str]) -> HubProcess {
     hub
 }
 
-#[test]
-fn another_process_takes_over() {
-    let fleet = Fleet::up("replicas", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    let first = leads_alone(&fleet, &[]);
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+struct Fixture {
+    leader: HubProcess,
+    fleet: Fleet,
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_killed_leader_is_replaced,
+        a_leader_that_is_told_to_end_hands_over after [a_killed_leader_is_replaced],
+        a_leader_that_wakes_up_late_harms_nothing,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fixture {
+    let fleet = fleets::with_crds("replicas", MEMBERS.len());
+    let leader = leads_alone(&fleet, &[]);
+    fleets::join(&fleet, &MEMBERS);
     fleet.apply("hub", &placed("web", "1"));
     eventually("the app is everywhere", || is_available(&fleet, "web", "0"));
-    let second = a_killed_leader_is_replaced(&fleet, &first);
-    let third = a_leader_that_is_told_to_end_hands_over(&fleet, second);
-    drop(third);
-    a_leader_that_wakes_up_late_harms_nothing(&fleet);
+    Fixture { leader, fleet }
 }
 
-/// At most 15 s pass from SIGKILL to a change that is delivered.
-fn a_killed_leader_is_replaced(fleet: &Fleet, leader: &HubProcess) -> HubProcess {
-    let other = standby(fleet, &[]);
+/// The standby takes over when the default lease expires: not earlier, and not much later.
+fn a_killed_leader_is_replaced(Fixture { leader, fleet }: &mut Fixture) {
+    let other = standby(fleet, &LONG);
     let before = holder(fleet);
+    assert_eq!(lease(fleet, "leaseDurationSeconds"), "10");
+    let renewed: Timestamp = lease(fleet, "renewTime").parse().unwrap();
     leader.signal("KILL");
-    let killed = Instant::now();
+    let first = lease_reads(&other.http("/metrics").unwrap());
+    let mut last = first;
     fleet.apply("hub", &placed("web", "2"));
-    within(Duration::from_secs(15), "the change is everywhere", || {
-        data_is(fleet, "web", "2")
+    eventually("the standby leads", || {
+        let metrics = other.http("/metrics").unwrap_or_default();
+        if metrics.contains("\nwindlass_leader 0") {
+            last = lease_reads(&metrics);
+        }
+        metrics.contains("\nwindlass_leader 1")
     });
-    println!("delivered after SIGKILL: {:?}", killed.elapsed());
+    // A standby reads the lease every 2 s, and when it changes. Load can only make it read less often.
+    let reads = last - first;
+    assert!((1..=8).contains(&reads), "it waited for {reads} reads");
+    let acquired: Timestamp = lease(fleet, "acquireTime").parse().unwrap();
+    assert!(
+        acquired.duration_since(renewed).as_secs() >= 10,
+        "renewed at {renewed}, taken at {acquired}"
+    );
+    eventually("the change is everywhere", || data_is(fleet, "web", "2"));
     assert!(other.leads());
     assert_ne!(holder(fleet), before);
-    other
+    *leader = other;
 }
 
-/// At most 2 s pass from SIGTERM to another leader.
-fn a_leader_that_is_told_to_end_hands_over(fleet: &Fleet, mut leader: HubProcess) -> HubProcess {
-    let other = standby(fleet, &[]);
+/// The standby waits for no timer: neither for the end of the lease, nor for its next poll.
+fn a_leader_that_is_told_to_end_hands_over(Fixture { leader, fleet }: &mut Fixture) {
+    let other = standby(fleet, &PATIENT);
+    assert_eq!(lease(fleet, "leaseDurationSeconds"), LONG[1]);
     // In the middle of something: the change has just been made.
     fleet.apply("hub", &placed("web", "3"));
     leader.signal("TERM");
-    let told = Instant::now();
-    within(Duration::from_secs(2), "another process leads", || {
-        other.leads()
-    });
-    println!("another leads after SIGTERM: {:?}", told.elapsed());
-    let mut status = None;
-    while status.is_none() && told.elapsed() < Duration::from_secs(2) {
-        status = leader.ended();
-    }
-    println!("ended after SIGTERM: {:?}", told.elapsed());
-    assert!(status.unwrap().success());
+    eventually("another process leads", || other.leads());
+    assert!(exit_status(leader).success());
     eventually("the change is everywhere", || data_is(fleet, "web", "3"));
     eventually("the status says so", || is_available(fleet, "web", "2"));
-    other
+    *leader = other;
 }
 
-fn a_leader_that_wakes_up_late_harms_nothing(fleet: &Fleet) {
-    // The process before was killed; the wait for its lease has been tested.
+fn a_leader_that_wakes_up_late_harms_nothing(Fixture { leader, fleet }: &mut Fixture) {
+    leader.signal("KILL");
+    exit_status(leader);
+    // Another scenario tests the wait for the lease.
     fleet.kubectl("hub", "delete lease windlass-hub -n fleet-system");
     let mut old = leads_alone(fleet, &SHORT);
     fleet.apply("hub", &placed("gone", "1"));
@@ -176,15 +226,12 @@ fn a_leader_that_wakes_up_late_harms_nothing(fleet: &Fleet) {
     let holds = holder(fleet);
 
     old.signal("CONT");
-    let woken = Instant::now();
-    let status = loop {
-        if let Some(status) = old.ended() {
-            break status;
-        }
-        assert!(woken.elapsed() < Duration::from_secs(10), "it ends");
-    };
-    println!("ended after SIGCONT: {:?}", woken.elapsed());
+    let status = exit_status(&mut old);
     assert_eq!(status.code(), Some(1), "so that it is started again");
+    assert!(
+        fleet.log().contains("has taken the lease"),
+        "it ends because it sees the new leader, not after a timeout"
+    );
     // A change that the leader makes comes after whatever the old one may have sent.
     fleet.apply("hub", &placed("mark", "1"));
     eventually("the leader works", || is_available(fleet, "mark", "0"));
@@ -193,6 +240,7 @@ fn a_leader_that_wakes_up_late_harms_nothing(fleet: &Fleet) {
     assert_eq!(state(fleet), before);
     assert_eq!(holder(fleet), holds);
     assert!(new.leads());
+    *leader = new;
 }
 
 /// Every object of ours with its version, on the hub and on the members. Clusters have heartbeats.

@@ -1,8 +1,9 @@
 //! A hub that lost what it knew, or was given it back piece by piece, changes nothing on its clusters.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -135,15 +136,23 @@ fn create(fleet: &Fleet, manifests: &str) {
     }
 }
 
-#[test]
-fn what_nobody_touched_stays_as_it_is() {
-    let mut fleet = Fleet::up("restore", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
-    for member in MEMBERS {
-        fleet.join(member);
-    }
+struct Fixture {
+    fleet: Fleet,
+    apps: Vec<String>,
+    /// What was [`running`] after the set-up.
+    before: Vec<String>,
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        bindings_deleted_by_mistake,
+        restored_in_any_order,
+    };
+    vec![list.after_each(what_nobody_touched_stays_as_it_is).build()]
+}
+
+fn set_up() -> Fixture {
+    let fleet = fleets::joined("restore", &MEMBERS);
     let apps: Vec<String> = ORDERS.iter().map(|order| format!("app-{order}")).collect();
     for app in &apps {
         fleet.apply(
@@ -156,14 +165,19 @@ fn what_nobody_touched_stays_as_it_is() {
         eventually("it is placed", || is_available(&fleet, app));
     }
     let before = running(&fleet, &apps);
-    bindings_deleted_by_mistake(&fleet, &apps);
-    assert_eq!(running(&fleet, &apps), before, "bindings were deleted");
-    restored_in_any_order(&mut fleet, &apps);
-    assert_eq!(running(&fleet, &apps), before, "the hub was restored");
+    Fixture {
+        fleet,
+        apps,
+        before,
+    }
+}
+
+fn what_nobody_touched_stays_as_it_is(fixture: &mut Fixture) {
+    assert_eq!(running(&fixture.fleet, &fixture.apps), fixture.before);
 }
 
 /// First those of one placement, then the kind itself.
-fn bindings_deleted_by_mistake(fleet: &Fleet, apps: &[String]) {
+fn bindings_deleted_by_mistake(Fixture { fleet, apps, .. }: &Fixture) {
     let first = &apps[0];
     let names = |fleet: &Fleet| fleet.get("hub", "crb", "{.items[*].metadata.uid}");
     let before = names(fleet);
@@ -195,7 +209,7 @@ fn bindings_deleted_by_mistake(fleet: &Fleet, apps: &[String]) {
     );
 }
 
-fn restored_in_any_order(fleet: &mut Fleet, apps: &[String]) {
+fn restored_in_any_order(Fixture { fleet, apps, .. }: &mut Fixture) {
     let saved: Vec<(String, String)> = apps
         .iter()
         .map(|app| {
@@ -225,7 +239,7 @@ fn restored_in_any_order(fleet: &mut Fleet, apps: &[String]) {
         // The hub does all that it would do before the next objects come.
         drop(fleet.settled(|_| true));
     }
-    for app in apps {
+    for app in &*apps {
         eventually("it is available again", || is_available(fleet, app));
     }
     println!(

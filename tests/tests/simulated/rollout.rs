@@ -1,7 +1,8 @@
 //! What is placed and how it rolls, on a real fleet: large contents, budgets, labels, new kinds.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -43,23 +44,35 @@ fn is_on(fleet: &Fleet, name: &str, index: &str, members: &[&str]) -> bool {
         && condition(fleet, name, "Available", "status") == "True"
 }
 
-#[test]
-fn contents_roll_on_a_real_fleet() {
-    let mut fleet = Fleet::up("rollout", 3);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        kinds_that_the_hub_learns_of_later_are_placed,
+        large_contents_are_split_and_arrive_whole,
+        old_contents_go_with_all_their_parts after [large_contents_are_split_and_arrive_whole],
+        a_member_that_joins_later_gets_what_is_placed_everywhere after [old_contents_go_with_all_their_parts],
+        labels_of_members_decide,
+        a_change_that_fails_stops_at_the_budget,
+        what_takes_too_long_is_told after [a_change_that_fails_stops_at_the_budget],
+        a_placement_that_rolls_can_be_deleted after [
+            a_member_that_joins_later_gets_what_is_placed_everywhere,
+            a_change_that_fails_stops_at_the_budget,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let mut fleet = fleets::with_crds("rollout", MEMBERS.len());
     fleet.start_hub();
-    for member in &MEMBERS[..2] {
-        fleet.join(member);
+    fleets::join(&fleet, &MEMBERS[..2]);
+    fleet
+}
+
+/// Joins the last member, unless an earlier scenario did.
+fn join_last_member(fleet: &Fleet) {
+    if fleet.get("hub", "cluster member-3", "{.kind}").is_empty() {
+        fleets::join(fleet, &MEMBERS[2..]);
     }
-    kinds_that_the_hub_learns_of_later_are_placed(&fleet);
-    large_contents_are_split_and_arrive_whole(&fleet);
-    old_contents_go_with_all_their_parts(&fleet);
-    a_member_that_joins_later_gets_what_is_placed_everywhere(&fleet);
-    labels_of_members_decide(&fleet);
-    a_change_that_fails_stops_at_the_budget(&fleet);
-    what_takes_too_long_is_told(&mut fleet);
-    a_placement_that_rolls_can_be_deleted(&fleet);
 }
 
 /// A kind by its scope; the CRD, and one resource.
@@ -230,6 +243,7 @@ fn a_member_that_joins_later_gets_what_is_placed_everywhere(fleet: &Fleet) {
 }
 
 fn labels_of_members_decide(fleet: &Fleet) {
+    join_last_member(fleet);
     let policy = |stages: &str| {
         let term =
             "{labelSelector: {matchExpressions: [{key: stage, operator: In, values: [STAGES]}]}}";
@@ -298,6 +312,7 @@ fn with_version(fleet: &Fleet, version: u32) -> Vec<&'static str> {
 }
 
 fn a_change_that_fails_stops_at_the_budget(fleet: &Fleet) {
+    join_last_member(fleet);
     fleet.apply("hub", &namespace("roll"));
     fleet.apply("hub", &app(0, ""));
     let mut version = 0;

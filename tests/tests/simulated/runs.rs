@@ -1,11 +1,12 @@
 //! Staged update runs on a real fleet, with kubectl as a user has it.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod back;
 mod begin;
 mod members;
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -99,13 +100,9 @@ fn approve_kind(fleet: &Fleet, kind: &str, request: &str) {
     );
 }
 
-fn joined() -> Fleet {
-    let mut fleet = Fleet::up("runs", 3);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    fleet.start_hub();
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("runs", &MEMBERS);
     for (member, stage) in MEMBERS.iter().zip(["canary", "prod", "prod"]) {
-        fleet.join(member);
         fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
     }
     fleet.apply(
@@ -133,22 +130,23 @@ fn joined() -> Fleet {
     fleet
 }
 
-#[test]
-fn runs_on_a_real_fleet() {
-    let fleet = joined();
-    a_version_goes_stage_by_stage(&fleet);
-    begin::what_can_not_begin_says_why(&fleet);
-    begin::a_run_that_is_stopped_stands(&fleet);
-    begin::another_run_takes_over(&fleet);
-    begin::an_older_version_comes_back(&fleet);
-    begin::a_run_goes_on_while_selectors_are_wrong(&fleet);
-    begin::a_namespace_has_runs_of_its_own(&fleet);
-    begin::a_rolling_placement_is_handed_over_as_it_is(&fleet);
-    back::failures_end_a_run_and_clusters_go_back(&fleet);
-    back::failures_within_the_threshold_are_passed_over(&fleet);
-    members::clusters_come_and_go(&fleet);
-    members::a_strict_run_ends_when_clusters_change(&fleet);
-    members::a_cluster_that_leaves_is_skipped(&fleet);
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_version_goes_stage_by_stage,
+        begin::what_can_not_begin_says_why after [a_version_goes_stage_by_stage],
+        begin::a_run_that_is_stopped_stands after [a_version_goes_stage_by_stage],
+        begin::another_run_takes_over after [a_version_goes_stage_by_stage],
+        begin::an_older_version_comes_back after [a_run_that_is_stopped_stands, another_run_takes_over],
+        begin::a_run_goes_on_while_selectors_are_wrong after [a_version_goes_stage_by_stage],
+        begin::a_namespace_has_runs_of_its_own,
+        begin::a_rolling_placement_is_handed_over_as_it_is after [what_can_not_begin_says_why],
+        back::failures_end_a_run_and_clusters_go_back,
+        back::failures_within_the_threshold_are_passed_over after [failures_end_a_run_and_clusters_go_back],
+        members::clusters_come_and_go,
+        members::a_strict_run_ends_when_clusters_change after [clusters_come_and_go],
+        members::a_cluster_that_leaves_is_skipped after [clusters_come_and_go],
+    };
+    vec![list.build()]
 }
 
 fn a_version_goes_stage_by_stage(fleet: &Fleet) {

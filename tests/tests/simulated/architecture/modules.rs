@@ -27,7 +27,7 @@ pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<Stri
     super::sources(source, &mut files);
     let texts: BTreeMap<Module, String> = files
         .iter()
-        .filter(|file| !is_test(file.strip_prefix(source).unwrap()))
+        .filter(|file| !is_test(file.strip_prefix(source).unwrap()) && !file.ends_with("main.rs"))
         .map(|file| {
             let module = module_of(file.strip_prefix(source).unwrap());
             (module, std::fs::read_to_string(file).unwrap())
@@ -52,9 +52,9 @@ pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<Stri
     edges
 }
 
-fn is_test(file: &Path) -> bool {
+pub fn is_test(file: &Path) -> bool {
     let mut parts = file.iter().map(|part| part.to_string_lossy());
-    parts.any(|part| part.starts_with("test") || part.ends_with("_test.rs") || part == "main.rs")
+    parts.any(|part| part.starts_with("test") || part.ends_with("_test.rs"))
 }
 
 fn module_of(file: &Path) -> Module {
@@ -66,7 +66,7 @@ fn module_of(file: &Path) -> Module {
 }
 
 /// Words, `::` and single signs, without comments, texts and what only tests see.
-fn tokens(text: &str) -> Vec<String> {
+pub fn tokens(text: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
@@ -266,8 +266,7 @@ fn cycle((parent, edges): (&Module, &BTreeMap<String, BTreeSet<String>>)) -> Opt
     (!left.is_empty()).then(|| left.keys().map(full).collect())
 }
 
-#[test]
-fn a_cycle_is_found_whatever_hides_it() {
+pub fn a_cycle_is_found_whatever_hides_it() {
     let folder = std::env::temp_dir().join(format!("modules-{}", std::process::id()));
     type Files<'a> = &'a [(&'a str, &'a str)];
     let cases: [(&str, Files<'_>, usize); 5] = [

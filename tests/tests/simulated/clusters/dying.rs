@@ -1,16 +1,19 @@
 //! The hub dies at every write that the leaving of a cluster takes.
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
 
 const ALONE: [&str; 1] = ["--leader-elect=false"];
 /// More writes than that takes; the walk ends when a failpoint is not reached any more.
 const MOST_WRITES: usize = 12;
 
-#[test]
+pub fn tests() -> Group {
+    scenarios! { a_cluster_leaves_whenever_the_hub_dies_and_nothing_untrue_is_said }.build()
+}
+
 fn a_cluster_leaves_whenever_the_hub_dies_and_nothing_untrue_is_said() {
-    let fleet = Fleet::up("dying", 1);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let fleet = fleets::with_crds("dying", 1);
     let walked = (1..=MOST_WRITES)
         .take_while(|number| leaves(&fleet, *number))
         .count();

@@ -70,7 +70,7 @@ pub fn health(fleet: &Fleet, cluster: &str) -> String {
 const HEALTH: &str = "{.status.conditions[?(@.type==\"ControlPlaneHealthy\")].reason}";
 
 /// They come with their CRD, say what the cluster is like, come back, and are not written for ever.
-pub fn are_kept(fleet: &Fleet) {
+pub fn cluster_profiles_are_kept(fleet: &Fleet) {
     assert!(
         fleet
             .log()

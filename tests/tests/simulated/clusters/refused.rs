@@ -3,7 +3,7 @@
 use windlass_tests::Fleet;
 
 /// The schema says what upstream's schema and webhook say, in both versions.
-pub fn member_clusters(fleet: &Fleet) {
+pub fn invalid_member_clusters_are_refused(fleet: &Fleet) {
     fleet.kubectl(
         "hub",
         "wait --for=condition=Established crd memberclusters.cluster.kubernetes-fleet.io",

@@ -2,9 +2,9 @@
 
 use windlass_tests::{Fleet, eventually};
 
-use crate::{MEMBERS, data, is_available, namespace, on_cluster, on_config, patch, placement};
+use super::{MEMBERS, data, is_available, namespace, on_cluster, on_config, patch, placement};
 
-pub fn travel_and_take_no_effect_on_the_hub(fleet: &Fleet) {
+pub fn envelopes_travel_and_take_no_effect_on_the_hub(fleet: &Fleet) {
     let envelopes = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourceEnvelope
@@ -91,7 +91,7 @@ data:
     });
 }
 
-pub fn bad_ones_are_told(fleet: &Fleet) {
+pub fn bad_envelopes_are_reported(fleet: &Fleet) {
     let before = fleet.get(
         "member-1",
         "resourcequota small -n wrapped",
