@@ -1,6 +1,5 @@
 //! Add-on repositories on a real API server: charts packed, indexed and pushed by the real Helm, in folders
 //! behind a web server that can be told to misbehave, and in a real registry.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod changes;
 mod faults;
@@ -14,7 +13,7 @@ use std::cell::RefCell;
 use serde_json::Value;
 use windlass_status::kstatus;
 use windlass_tests::charts::{Helm, Registry, Web};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 /// Of the classic repository that asks for one.
 const PASSWORD: &str = "bollard-and-cleat";
@@ -34,6 +33,8 @@ struct Bed {
     fleet: Fleet,
     helm: Helm,
     web: Web,
+    /// The registry of the repository `registry`, once a scenario has filled it.
+    registry: Option<Registry>,
 }
 
 impl Bed {
@@ -206,41 +207,55 @@ fn time(value: &Value) -> jiff::Timestamp {
     text_of(value).parse().unwrap()
 }
 
-#[test]
-fn repositories_on_a_real_api_server() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            refused::what_can_not_work_is_refused,
+            changes::a_catalogue_that_can_not_be_written_is_said_so,
+            faults::every_fault_is_called_by_its_name,
+            healthy::a_classic_repository_is_read,
+            registry::a_registry_is_read,
+            registry::a_registry_with_tls_is_read,
+            changes::a_repository_is_mended after [every_fault_is_called_by_its_name],
+            changes::a_request_is_one_attempt after [a_classic_repository_is_read],
+            changes::a_suspended_repository_is_left_alone after [a_classic_repository_is_read],
+            changes::a_change_of_the_spec_is_acted_on_at_once,
+            changes::what_goes_upstream_goes_here_unless_it_is_used,
+            changes::a_wish_outlives_what_nobody_could_write_down,
+            changes::what_is_deleted_goes after [every_fault_is_called_by_its_name, a_classic_repository_is_read],
+            changes::what_could_not_be_written_is_written after [a_catalogue_that_can_not_be_written_is_said_so],
+            schedule::at_rest_nothing_is_written after [
+                every_fault_is_called_by_its_name,
+                a_classic_repository_is_read,
+                a_registry_is_read,
+                what_could_not_be_written_is_written,
+            ],
+            schedule::another_leader_asks_for_nothing after [at_rest_nothing_is_written],
+            // The next two need the short interval of the new leader.
+            schedule::failures_have_their_distances_and_recover_by_themselves after [another_leader_asks_for_nothing],
+            schedule::what_somebody_changes_of_a_registry_is_restored after [another_leader_asks_for_nothing],
+            no_credential_is_shown after [every_fault_is_called_by_its_name, a_registry_is_read],
+        }
+        .build(),
+    ]
+}
+
+fn set_up() -> Bed {
     let mut fleet = Fleet::up("addon-repositories", 0);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
     let account = fleet.hub_kubeconfig();
     fleet.start_hub_in(&account, &[], &[LOUD]);
-    let mut bed = Bed {
+    Bed {
         fleet,
         helm: Helm::new("addon-repositories"),
         web: Web::start(),
-    };
-    refused::what_can_not_work_is_refused(&bed);
-    changes::a_catalogue_that_can_not_be_written_is_said_so(&bed);
-    faults::every_fault_is_called_by_its_name(&bed);
-    healthy::a_classic_repository_is_read(&bed);
-    let registry = registry::a_registry_is_read(&bed);
-    registry::a_registry_with_tls_is_read(&bed);
-    changes::a_repository_is_mended(&bed);
-    changes::a_request_is_one_attempt(&bed);
-    changes::a_suspended_repository_is_left_alone(&bed);
-    changes::a_change_of_the_spec_is_acted_on_at_once(&bed);
-    changes::what_goes_upstream_goes_here_unless_it_is_used(&bed);
-    changes::a_wish_outlives_what_nobody_could_write_down(&bed);
-    changes::what_is_deleted_goes(&bed);
-    changes::what_could_not_be_written_is_written(&bed);
-    schedule::at_rest_nothing_is_written(&bed);
-    schedule::another_leader_asks_for_nothing(&mut bed);
-    schedule::failures_have_their_distances_and_recover_by_themselves(&mut bed);
-    schedule::what_somebody_changes_of_a_registry_is_restored(&bed);
-    drop(registry);
-    no_credential_is_shown(&bed);
+        registry: None,
+    }
 }
 
-fn no_credential_is_shown(bed: &Bed) {
+fn no_credential_is_shown(bed: &mut Bed) {
+    drop(bed.registry.take());
     let mut all = vec![
         ("the log", bed.fleet.log()),
         ("the metrics", bed.fleet.http("/metrics").unwrap()),

@@ -1,12 +1,26 @@
 //! The Helm chart and the files that ship with it, without a cluster. The suite `pod` installs it.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde_json::{Value, json};
 use windlass_tests::programs::{built, documents, kustomize, packaged, run};
-use windlass_tests::root;
+use windlass_tests::{Group, root, scenarios};
+
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! {
+            the_chart_equals_the_kustomizations,
+            values_reach_their_fields,
+            mistakes_are_refused_by_name,
+            approvers_use_the_api_that_the_cluster_has,
+            all_packages_have_the_version_of_the_program,
+            every_alert_has_a_runbook_and_fires_only_when_it_should,
+            argo_cd_sees_the_health_of_the_current_generation,
+        }
+        .build(),
+    ]
+}
 
 /// Objects by `Kind/name`.
 type Objects = BTreeMap<String, Value>;
@@ -40,7 +54,6 @@ fn mutating(version: &str) -> String {
 
 const WITHOUT_CRDS: &str = "--set=crds.enabled=false";
 
-#[test]
 fn the_chart_equals_the_kustomizations() {
     let everything = "{rbac: {reportBack: true}, monitoring: {prometheusOperator: true, grafanaDashboard: true}}";
     for (values, folders) in [
@@ -108,7 +121,6 @@ monitoring: {prometheusOperator: true, labels: {release: a}} | PodMonitor/windla
 monitoring: {prometheusOperator: true, omitAlerts: [WindlassNoLeader], docsUrl: 'https://example.com/'} | PrometheusRule/windlass-hub | /spec/groups/1/rules/0/annotations/runbook_url | https://example.com/monitoring.md#windlassqueuebacklog
 ";
 
-#[test]
 fn values_reach_their_fields() {
     for row in VALUES.trim().lines() {
         let [values, name, field, expected] =
@@ -122,7 +134,6 @@ fn values_reach_their_fields() {
     }
 }
 
-#[test]
 fn mistakes_are_refused_by_name() {
     for (flag, expected) in [
         ("--set=replicaCount=1", "replicaCount"),
@@ -145,7 +156,6 @@ fn mistakes_are_refused_by_name() {
     }
 }
 
-#[test]
 fn approvers_use_the_api_that_the_cluster_has() {
     for (served, is_installed) in [("v1alpha1", false), ("v1beta1", true), ("v1", true)] {
         let objects = render("", &[WITHOUT_CRDS, &mutating(served)]).unwrap();
@@ -159,7 +169,6 @@ fn approvers_use_the_api_that_the_cluster_has() {
     }
 }
 
-#[test]
 fn all_packages_have_the_version_of_the_program() {
     for (file, key) in [
         ("chart/Chart.yaml", "\nversion: "),
@@ -175,7 +184,6 @@ fn all_packages_have_the_version_of_the_program() {
     }
 }
 
-#[test]
 fn every_alert_has_a_runbook_and_fires_only_when_it_should() {
     let objects = render("monitoring: {prometheusConfig: true}", &[WITHOUT_CRDS]).unwrap();
     let rules = objects["ConfigMap/windlass-prometheus"]["data"]["rules.yml"]
@@ -233,7 +241,6 @@ fn every_alert_has_a_runbook_and_fires_only_when_it_should() {
 }
 
 /// Argo CD's scripts are Lua 5.1.
-#[test]
 fn argo_cd_sees_the_health_of_the_current_generation() {
     let patch = &documents(&read("deploy/argocd/health.yaml"))[0];
     let status = |generation: i64, holds: &str| {

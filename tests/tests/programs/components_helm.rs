@@ -1,5 +1,4 @@
 //! A component whose objects a Helm chart makes.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::sync::Arc;
 
@@ -13,7 +12,7 @@ use windlass_cluster::{ConnectOptions, RequestCounter, clock, connect};
 use windlass_component::helm::HelmGenerator;
 use windlass_component::{Component, ComponentStatus, Context, Controller, Error};
 use windlass_tests::charts::{Chart, Helm};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const PLANE: &str = "member-1";
 
@@ -91,7 +90,10 @@ async fn controller(fleet: &Fleet, archive: Vec<u8>) -> Controller<Shop> {
     )
 }
 
-#[test]
+pub(crate) fn tests() -> Vec<Group> {
+    vec![scenarios! { a_chart_makes_the_objects_of_a_component }.build()]
+}
+
 fn a_chart_makes_the_objects_of_a_component() {
     let fleet = Fleet::up("components-helm", 1);
     let helm = Helm::new("components-helm");

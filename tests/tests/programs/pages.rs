@@ -1,8 +1,7 @@
 //! Pages of docs/ whose commands are run as they are written.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_tests::pages::{commands, run};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const PLACEMENT: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: app}}
@@ -13,7 +12,10 @@ metadata: {name: app}
 spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: app}]}
 ";
 
-#[test]
+pub(crate) fn tests() -> Vec<Group> {
+    vec![scenarios! { clusters }.build()]
+}
+
 fn clusters() {
     let mut fleet = Fleet::up("pages", 3);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());

@@ -1,11 +1,10 @@
 //! `windlass plan` says what the hub then does, and does nothing itself.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::path::PathBuf;
 
 use serde_json::Value;
 use windlass_tests::pages::{commands, run};
-use windlass_tests::{Fleet, eventually, root};
+use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 
 const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: web}}";
 
@@ -117,8 +116,21 @@ fn by_last_write(fleet: &Fleet) -> Vec<String> {
     all.into_iter().map(|(_, cluster)| cluster).collect()
 }
 
-#[test]
-fn the_hub_does_what_the_plan_says() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            a_new_placement,
+            a_changed_one after [a_new_placement],
+            what_the_hub_would_not_do after [a_new_placement],
+            a_namespaced_one after [a_new_placement],
+            what_overrides_change after [a_changed_one],
+            one_that_is_being_deleted after [a_changed_one],
+        }
+        .build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     let mut fleet = Fleet::up("plan", 3);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -130,12 +142,7 @@ fn the_hub_does_what_the_plan_says() {
         let healthy = "{.items[*].status.agentStatus[*].conditions[?(@.type==\"Healthy\")].status}";
         fleet.get("hub", "memberclusters", healthy) == "True True True"
     });
-    a_new_placement(&fleet);
-    a_changed_one(&mut fleet);
-    what_the_hub_would_not_do(&fleet);
-    a_namespaced_one(&fleet);
-    what_overrides_change(&fleet);
-    one_that_is_being_deleted(&mut fleet);
+    fleet
 }
 
 fn what_overrides_change(fleet: &Fleet) {

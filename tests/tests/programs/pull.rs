@@ -1,17 +1,15 @@
 //! Delivery by agents beside delivery by push: 50 clusters with agents that are played, two real members.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-#[path = "pull/leaving.rs"]
 mod leaving;
-#[path = "pull/names.rs"]
+mod modes;
 mod names;
-#[path = "pull/refused.rs"]
 mod refused;
 
 use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
 
 use windlass_tests::agents::{Agents, Behaviour, may_bypass};
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
 const AGENTS: usize = 50;
 
@@ -103,8 +101,47 @@ fn entry(fleet: &Fleet, cluster: &str, field: &str) -> String {
     fleet.get("hub", "crp web", &path)
 }
 
-#[test]
-fn agents_and_push_members_are_one_fleet() {
+/// A fleet, and the agents that are played on it.
+struct Bed {
+    agents: Agents,
+    fleet: Fleet,
+}
+
+impl Deref for Bed {
+    type Target = Fleet;
+
+    fn deref(&self) -> &Fleet {
+        &self.fleet
+    }
+}
+
+impl DerefMut for Bed {
+    fn deref_mut(&mut self) -> &mut Fleet {
+        &mut self.fleet
+    }
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let mixed = scenarios! { set_up;
+        agents_join,
+        an_agent_may_do_what_it_must_and_no_more after [agents_join],
+        a_name_that_no_namespace_can_have_is_refused,
+        a_placement_reaches_both after [agents_join],
+        a_change_costs_three_writes_per_cluster after [a_placement_reaches_both],
+        heartbeats_are_gathered after [a_placement_reaches_both],
+        trouble_is_told after [a_change_costs_three_writes_per_cluster],
+        differences_are_reported after [agents_join],
+        names_that_read_the_same_do_not_meet after [differences_are_reported],
+        refused::what_is_never_placed_is_listed after [agents_join],
+        what_somebody_changed_is_put_back after [trouble_is_told],
+        a_restart_writes_nothing after [an_agent_may_do_what_it_must_and_no_more, trouble_is_told],
+        a_cluster_leaves_with_what_it_has after [trouble_is_told],
+        a_placement_goes_everywhere after [a_placement_reaches_both],
+    };
+    vec![mixed.build(), modes::tests(), leaving::tests()]
+}
+
+fn set_up() -> Bed {
     let mut fleet = Fleet::up("pull", 2);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -113,20 +150,7 @@ fn agents_and_push_members_are_one_fleet() {
         fleet.join(member);
     }
     let agents = Agents::start(&fleet);
-    agents_join(&fleet);
-    an_agent_may_do_what_it_must_and_no_more(&fleet);
-    a_name_that_no_namespace_can_have_is_refused(&fleet);
-    a_placement_reaches_both(&fleet);
-    a_change_costs_three_writes_per_cluster(&fleet);
-    heartbeats_are_gathered(&fleet, &agents);
-    trouble_is_told(&fleet, &agents);
-    differences_are_reported(&fleet);
-    names_that_read_the_same_do_not_meet(&fleet);
-    refused::what_is_never_placed_is_listed(&fleet);
-    what_somebody_changed_is_put_back(&fleet);
-    a_restart_writes_nothing(&mut fleet);
-    a_cluster_leaves_with_what_it_has(&fleet, &agents);
-    a_placement_goes_everywhere(&fleet, &agents);
+    Bed { agents, fleet }
 }
 
 fn agents_join(fleet: &Fleet) {
@@ -271,7 +295,7 @@ fn a_change_costs_three_writes_per_cluster(fleet: &Fleet) {
 }
 
 /// Heartbeats within the period of one are none of the hub's writes.
-fn heartbeats_are_gathered(fleet: &Fleet, agents: &Agents) {
+fn heartbeats_are_gathered(Bed { agents, fleet }: &Bed) {
     let heard = |cluster: &str| {
         let path = "{.status.agentStatus[0].lastReceivedHeartbeat}";
         let imc = format!("imc {cluster} -n fleet-member-{cluster}");
@@ -305,7 +329,7 @@ fn heartbeats_are_gathered(fleet: &Fleet, agents: &Agents) {
     assert_eq!(beaten, BTreeMap::new());
 }
 
-fn trouble_is_told(fleet: &Fleet, agents: &Agents) {
+fn trouble_is_told(Bed { agents, fleet }: &Bed) {
     agents.behave("agent-03", Behaviour::Fails);
     eventually("the failure is told", || {
         condition(fleet, "web", "Applied", "status") == "False"
@@ -434,7 +458,7 @@ fn a_restart_writes_nothing(fleet: &mut Fleet) {
     assert_eq!(writes, Vec::<String>::new());
 }
 
-fn a_cluster_leaves_with_what_it_has(fleet: &Fleet, agents: &Agents) {
+fn a_cluster_leaves_with_what_it_has(Bed { agents, fleet }: &Bed) {
     let before = agents.removed();
     fleet.kubectl("hub", "delete cluster agent-10 --timeout=60s");
     assert_eq!(agents.removed(), before, "nothing was taken away");
@@ -454,7 +478,7 @@ fn a_cluster_leaves_with_what_it_has(fleet: &Fleet, agents: &Agents) {
     });
 }
 
-fn a_placement_goes_everywhere(fleet: &Fleet, agents: &Agents) {
+fn a_placement_goes_everywhere(Bed { agents, fleet }: &Bed) {
     fleet.kubectl("hub", "delete crp web --timeout=60s");
     assert_eq!(
         fleet.get("hub", "works -A", "{.items[*].metadata.name}"),
@@ -466,152 +490,4 @@ fn a_placement_goes_everywhere(fleet: &Fleet, agents: &Agents) {
     eventually("it is gone from the members in push mode", || {
         fleet.get("member-1", "ns web", "{.kind}").is_empty()
     });
-}
-
-const ENVELOPED: &str = r"
-apiVersion: v1
-kind: Namespace
-metadata: {name: web}
----
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: settings, namespace: web}
-data: {a: '1'}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ResourceEnvelope
-metadata: {name: inside, namespace: web}
-data:
-  quota.yaml: {apiVersion: v1, kind: ConfigMap, metadata: {name: enveloped, namespace: web}, data: {b: '1'}}
-";
-
-/// UIDs of what is placed on a member.
-fn placed(fleet: &Fleet, member: &str) -> Vec<String> {
-    ["ns web", "cm settings -n web", "cm enveloped -n web"]
-        .iter()
-        .map(|what| fleet.get(member, what, "{.metadata.uid}"))
-        .collect()
-}
-
-/// AppliedWorks of placement `web` on a member, and who owns the object that came in an envelope.
-fn ownership(fleet: &Fleet, member: &str) -> (Vec<String>, String) {
-    let works = fleet.get(member, "appliedworks", "{.items[*].metadata.name}");
-    let works = works
-        .split_whitespace()
-        .filter(|name| name.starts_with("web-"));
-    let mut works: Vec<String> = works.map(str::to_owned).collect();
-    works.sort();
-    let owner = "{.metadata.ownerReferences[*].name}";
-    (works, fleet.get(member, "cm enveloped -n web", owner))
-}
-
-#[test]
-fn a_cluster_changes_its_mode_and_keeps_everything() {
-    let mut fleet = Fleet::up("migrate", 1);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
-    // An agent finds its own CRD on the member.
-    fleet.apply("member-1", &crds);
-    fleet.start_hub();
-    let agents = Agents::start(&fleet);
-    agents.apply_on("member-1", &fleet.kubeconfig("member-1"));
-    fleet.apply("hub", &cluster("member-1"));
-    fleet.apply("hub", ENVELOPED);
-    fleet.apply("hub", PLACEMENT);
-    eventually("the agent has placed everything", || {
-        is_available_at(&fleet, "0") && !placed(&fleet, "member-1").contains(&String::new())
-    });
-    let uids = placed(&fleet, "member-1");
-    assert_eq!(ownership(&fleet, "member-1").0.len(), 2);
-    let twins = names::place_two_of_one_name(&fleet);
-
-    a_change_that_is_called_off_is_not_said_to_go_on(&fleet);
-    to_push(&fleet);
-    twins.are_as_they_were(&fleet);
-    assert_eq!(placed(&fleet, "member-1"), uids);
-    // The member's own garbage collector lets the emptied AppliedWork go.
-    eventually("everything is under one AppliedWork", || {
-        ownership(&fleet, "member-1") == (vec!["web-work".to_owned()], "web-work".to_owned())
-    });
-    assert_eq!(agents.removed().len(), 0);
-    fleet.apply("hub", &ENVELOPED.replace("'1'", "'2'"));
-    eventually("the hub delivers", || {
-        fleet.get("member-1", "cm settings -n web", "{.data.a}") == "2"
-            && fleet.get("member-1", "cm enveloped -n web", "{.data.b}") == "2"
-            && condition(&fleet, "web", "Available", "status") == "True"
-    });
-
-    to_pull(&fleet);
-    twins.are_as_they_were(&fleet);
-    twins.go(&fleet);
-    assert_eq!(placed(&fleet, "member-1"), uids);
-    let (works, owner) = ownership(&fleet, "member-1");
-    assert_eq!(works.len(), 2);
-    assert!(owner.starts_with("web-work-envelope-"), "{owner}");
-    fleet.apply("hub", &ENVELOPED.replace("'1'", "'3'"));
-    eventually("the agent delivers", || {
-        fleet.get("member-1", "cm settings -n web", "{.data.a}") == "3"
-            && fleet.get("member-1", "cm enveloped -n web", "{.data.b}") == "3"
-            && condition(&fleet, "web", "Available", "status") == "True"
-    });
-    assert_eq!(placed(&fleet, "member-1"), uids);
-    leaving::a_cluster_is_purged_while_its_mode_changes(&fleet, &agents);
-    eventually("everything is gone", || {
-        placed(&fleet, "member-1").iter().all(String::is_empty)
-    });
-}
-
-fn migrate(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
-    let hub = fleet.kubeconfig("hub");
-    let hub = hub.to_string_lossy();
-    let mut all = vec!["migrate", "member-1", "--hub-kubeconfig", &hub];
-    all.extend(args);
-    fleet.windlass(&all)
-}
-
-fn a_change_that_is_called_off_is_not_said_to_go_on(fleet: &Fleet) {
-    let migrating = || {
-        let path = "{.status.conditions[?(@.type==\"Migrating\")].status}";
-        fleet.get("hub", "cluster member-1", path)
-    };
-    let annotate = "annotate cluster member-1 windlass.dev/migrate-to";
-    fleet.kubectl("hub", &format!("{annotate}=push"));
-    eventually("it waits for credentials", || migrating() == "True");
-    fleet.kubectl("hub", &format!("{annotate}-"));
-    eventually("nothing is said of it", || migrating().is_empty());
-}
-
-fn to_push(fleet: &Fleet) {
-    refused::a_change_waits_for_what_is_refused(fleet, "push");
-    let refused = fleet.windlass(&[
-        "join",
-        "member-1",
-        "--hub-kubeconfig",
-        &fleet.kubeconfig("hub").to_string_lossy(),
-        "--member-kubeconfig",
-        &fleet.kubeconfig("member-1").to_string_lossy(),
-    ]);
-    assert!(refused.unwrap_err().contains("windlass migrate member-1"));
-    let member = fleet.kubeconfig("member-1");
-    let said = migrate(
-        fleet,
-        &[
-            "--to",
-            "push",
-            "--member-kubeconfig",
-            &member.to_string_lossy(),
-        ],
-    );
-    assert!(said.unwrap().contains("is in push mode"));
-    assert_eq!(fleet.get("hub", "ns fleet-member-member-1", "{.kind}"), "");
-}
-
-fn to_pull(fleet: &Fleet) {
-    refused::a_change_waits_for_what_is_refused(fleet, "pull");
-    let said = migrate(fleet, &["--to", "pull", "--agent", "User:user-member-1"]);
-    assert!(said.unwrap().contains("is in pull mode"));
-    let secret = "secret windlass-cluster-member-1 -n fleet-system";
-    assert_eq!(fleet.get("hub", secret, "{.kind}"), "");
-    let role = "clusterrolebinding windlass-hub";
-    assert_eq!(fleet.get("member-1", role, "{.kind}"), "");
 }

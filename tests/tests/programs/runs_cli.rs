@@ -1,9 +1,8 @@
 //! The page about update runs, whose commands are run as they are written: people make, start, approve, stop,
 //! resume and undo runs with the binary.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_tests::pages::{commands, run};
-use windlass_tests::{Fleet, eventually, root};
+use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 
 /// How a run is told to stand.
 fn state(fleet: &Fleet, name: &str) -> String {
@@ -55,8 +54,19 @@ fn refused(fleet: &Fleet, args: &[&str]) -> String {
         .unwrap_err()
 }
 
-#[test]
-fn people_roll_out_in_stages() {
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            people_roll_out_in_stages,
+            goes_back after [people_roll_out_in_stages],
+            what_is_no_move_is_refused after [goes_back],
+            a_team_does_so_in_its_namespace after [people_roll_out_in_stages],
+        }
+        .build(),
+    ]
+}
+
+fn set_up() -> Fleet {
     let mut fleet = Fleet::up("runs-cli", 3);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.start_hub();
@@ -66,14 +76,15 @@ fn people_roll_out_in_stages() {
     // The commands are run from the repository, where the kubeconfigs are not.
     let docs = fleet.kubeconfig("hub").with_file_name("docs");
     std::os::unix::fs::symlink(root().join("docs"), docs).unwrap();
+    fleet
+}
+
+fn people_roll_out_in_stages(fleet: &Fleet) {
     for command in commands("roll-out-in-stages.md") {
-        before(&fleet, &command);
-        let said = run(&fleet, &command);
-        after(&fleet, &command, &said);
+        before(fleet, &command);
+        let said = run(fleet, &command);
+        after(fleet, &command, &said);
     }
-    goes_back(&fleet);
-    what_is_no_move_is_refused(&fleet);
-    a_team_does_so_in_its_namespace(&fleet);
 }
 
 /// What has to be so before a command of the page.

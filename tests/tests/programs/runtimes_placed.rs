@@ -1,11 +1,10 @@
 //! Runtimes placed on members, by a hub that has placed their operator there too: how they stand rolls up.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use windlass_tests::{Fleet, HubProcess, eventually};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
-const OPERATOR: &str = include_str!("../../docs/examples/operator-placement.yaml");
+const OPERATOR: &str = include_str!("../../../docs/examples/operator-placement.yaml");
 
 const CHAT: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: ai}}
@@ -85,7 +84,10 @@ fn operators(fleet: &Fleet) -> Vec<HubProcess> {
     operators
 }
 
-#[test]
+pub(crate) fn tests() -> Vec<Group> {
+    vec![scenarios! { a_placement_is_available_where_its_runtime_is_ready }.build()]
+}
+
 fn a_placement_is_available_where_its_runtime_is_ready() {
     let mut fleet = Fleet::up("runtimes-placed", MEMBERS.len());
     let crds = fleet.windlass(&["crds"]).unwrap();

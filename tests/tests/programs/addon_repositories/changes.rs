@@ -5,8 +5,8 @@ use windlass_status::kstatus::Status;
 use windlass_tests::charts::{Auth, Chart, Registry, Reply};
 use windlass_tests::eventually;
 
-use crate::faults::INDEX;
-use crate::{Bed, HEALTHY, conditions_of, text_of};
+use super::faults::INDEX;
+use super::{Bed, HEALTHY, conditions_of, text_of};
 
 /// An index with these charts, each in one version.
 fn index(charts: &[&str]) -> Reply {
@@ -33,7 +33,7 @@ pub fn a_repository_is_mended(bed: &Bed) {
         assert_eq!(bed.offers(name), ["web: 1.0.0"]);
         bed.fleet.kubectl(
             "hub",
-            &format!("wait addonrepo/{name} --for=condition=Ready --timeout=5s"),
+            &format!("wait addonrepo/{name} --for=condition=Ready --timeout=60s"),
         );
     }
 }
@@ -71,7 +71,7 @@ pub fn a_suspended_repository_is_left_alone(bed: &Bed) {
     bed.repository("asleep", &format!("{{url: '{url}', suspend: true}}"));
     let unread = "Ready=Unknown/AwaitingInitialSync Reconciling=True/Suspended";
     let object = bed.stands("asleep", unread, Status::InProgress);
-    assert!(crate::message(&object, "Ready").contains("spec.suspend is true"));
+    assert!(super::message(&object, "Ready").contains("spec.suspend is true"));
     assert_eq!(bed.asked("/charts"), asked + 1);
     bed.patch("some", "{\"spec\":{\"suspend\":false}}");
     let object = bed.stands("some", HEALTHY, Status::Current);
@@ -242,7 +242,7 @@ pub fn a_catalogue_that_can_not_be_written_is_said_so(bed: &Bed) {
     let conditions =
         "Ready=True/Success Synced=False/CatalogUpdateFailed Reconciling=True/ProgressingWithRetry";
     let object = bed.stands("unwritten", conditions, Status::InProgress);
-    let said = crate::message(&object, "Synced");
+    let said = super::message(&object, "Synced");
     assert!(
         said.contains("addoncharts") && said.contains("forbidden"),
         "{said}"

@@ -6,7 +6,7 @@ use windlass_status::kstatus::Status;
 use windlass_tests::charts::{Reply, Web};
 use windlass_tests::eventually;
 
-use crate::{Bed, HEALTHY, IN_URL, PASSWORD, WRONG_PASSWORD, message, secret, time};
+use super::{Bed, HEALTHY, IN_URL, PASSWORD, WRONG_PASSWORD, message, secret, time};
 
 /// Who may read the guarded repository.
 pub const USER: &str = "quartermaster";
@@ -234,12 +234,12 @@ pub fn every_fault_is_called_by_its_name(bed: &Bed) {
             // Only what is slow has to end soon.
             let timeout = if row.name == "slow" { "2s" } else { "20s" };
             let spec = format!("{{url: '{url}', timeout: {timeout}}}");
-            manifests.push(crate::repository(&format!("{folder}-{}", row.name), &spec));
+            manifests.push(super::repository(&format!("{folder}-{}", row.name), &spec));
         }
     }
     for row in &servers {
         let spec = format!("{{url: '{}'}}", row.url.as_deref().unwrap());
-        manifests.push(crate::repository(&format!("fresh-{}", row.name), &spec));
+        manifests.push(super::repository(&format!("fresh-{}", row.name), &spec));
     }
     bed.fleet.apply("hub", &manifests.join("\n---\n"));
     for row in &answers {
@@ -326,7 +326,7 @@ fn is_called_by_its_name(bed: &Bed, row: &Row) {
 /// In how many minutes that is.
 fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
     let status = &object["status"];
-    let synced = crate::condition(object, "Synced");
+    let synced = super::condition(object, "Synced");
     let at = time(&synced["lastTransitionTime"]);
     let minutes = time(&status["nextSyncTime"])
         .duration_since(at)

@@ -7,7 +7,7 @@ use windlass_status::kstatus::Status;
 use windlass_tests::charts::{Chart, Reply};
 use windlass_tests::eventually;
 
-use crate::{Bed, HEALTHY, text_of};
+use super::{Bed, HEALTHY, text_of};
 
 /// What is no version, and no chart's name, among what Helm has written.
 const BAD_ENTRIES: &str = "entries:

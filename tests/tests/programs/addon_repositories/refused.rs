@@ -2,7 +2,7 @@
 
 use windlass_status::kstatus::Status;
 
-use crate::{Bed, message, repository};
+use super::{Bed, message, repository};
 
 pub fn what_can_not_work_is_refused(bed: &Bed) {
     for (spec, words) in [

@@ -5,7 +5,7 @@ use windlass_status::kstatus::Status;
 use windlass_tests::charts::{Auth, Chart, Helm, Registry, Reply};
 use windlass_tests::eventually;
 
-use crate::{Bed, HEALTHY, WRONG_PASSWORD, message, secret, text_of};
+use super::{Bed, HEALTHY, WRONG_PASSWORD, message, secret, text_of};
 
 /// Versions of the chart `web` that are pushed: more than a reading watches.
 const VERSIONS: usize = 30;
@@ -46,8 +46,7 @@ fn credentials(bed: &Bed, password: &str) {
     bed.fleet.apply("hub", &secret("registry", &data));
 }
 
-/// The registry is for who goes on with it.
-pub fn a_registry_is_read(bed: &Bed) -> Registry {
+pub fn a_registry_is_read(bed: &mut Bed) {
     let registry = filled(&bed.helm);
     let url = format!("oci://{}/team/charts", registry.host());
     // Whoever has no credentials is told that they may be wanted.
@@ -114,7 +113,7 @@ pub fn a_registry_is_read(bed: &Bed) -> Registry {
     bed.stands("registry", HEALTHY, Status::Current);
     one_chart_that_is_not_there(bed, &url);
     what_another_place_says_is_forgotten(bed, &url);
-    registry
+    bed.registry = Some(registry);
 }
 
 fn one_chart_that_is_not_there(bed: &Bed, url: &str) {

@@ -6,8 +6,8 @@ use windlass_status::kstatus::Status;
 use windlass_tests::charts::Reply;
 use windlass_tests::eventually;
 
-use crate::faults::INDEX;
-use crate::{Bed, HEALTHY, LOUD, conditions_of, message, text_of};
+use super::faults::INDEX;
+use super::{Bed, HEALTHY, LOUD, conditions_of, message, text_of};
 
 /// Repositories are read every second; what waits already waits on.
 const COMPRESSED: (&str, &str) = ("WINDLASS_ADDON_INTERVAL", "1");

@@ -1,9 +1,9 @@
 //! Clusters whose agents don't do what they are told.
 
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
-use super::{APP, PLACEMENT, cluster, condition, entry, is_available_at, migrate};
+use super::{APP, Bed, PLACEMENT, cluster, entry, is_available_at};
 
 /// As somebody has made it, with another role.
 const OTHER_ROLE: &str = r"
@@ -18,8 +18,19 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cluster-
 subjects: [{kind: User, name: user-held, apiGroup: rbac.authorization.k8s.io}]
 ";
 
-#[test]
-fn agents_that_do_not_leave_are_left() {
+pub(super) fn tests() -> Group {
+    scenarios! { set_up;
+        clusters_are_given_up_and_keep_what_runs,
+        one_that_was_given_up_comes_back after [clusters_are_given_up_and_keep_what_runs],
+        clocks_that_are_wrong_harm_nothing,
+        a_namespace_that_goes_under_a_dead_agent_comes_back after [one_that_was_given_up_comes_back],
+        one_whose_cluster_is_gone_goes after [one_that_was_given_up_comes_back],
+        a_silent_agent_is_named,
+    }
+    .build()
+}
+
+fn set_up() -> Bed {
     let mut fleet = Fleet::up("agents-leave", 0);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -42,19 +53,12 @@ fn agents_that_do_not_leave_are_left() {
             entry(&fleet, name, path) == "True"
         });
     }
-    agents.behave("held", Behaviour::HoldsOn);
-    agents.behave("dead", Behaviour::Silent);
-    clusters_are_given_up_and_keep_what_runs(&fleet, &agents);
-    one_that_was_given_up_comes_back(&fleet, &agents);
-    clocks_that_are_wrong_harm_nothing(&fleet, &agents);
-    a_namespace_that_goes_under_a_dead_agent_comes_back(&fleet, &agents);
-    one_whose_cluster_is_gone_goes(&fleet, &agents);
-    a_silent_agent_is_named(&fleet, &agents);
+    Bed { agents, fleet }
 }
 
 /// Neither are they taken for silence, nor for heartbeats to come. The harness calls a cluster unhealthy
 /// after ten seconds.
-fn clocks_that_are_wrong_harm_nothing(fleet: &Fleet, agents: &Agents) {
+fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
     let clusters = ["ahead", "behind"];
     for (name, hours) in clusters.iter().zip([5, -5]) {
         agents.set_clock(name, hours);
@@ -97,7 +101,9 @@ fn clocks_that_are_wrong_harm_nothing(fleet: &Fleet, agents: &Agents) {
 }
 
 /// Neither the one that is dead nor the one that merely will not leave; the command has its usual time.
-fn clusters_are_given_up_and_keep_what_runs(fleet: &Fleet, agents: &Agents) {
+fn clusters_are_given_up_and_keep_what_runs(Bed { agents, fleet }: &Bed) {
+    agents.behave("held", Behaviour::HoldsOn);
+    agents.behave("dead", Behaviour::Silent);
     let said: Vec<_> = std::thread::scope(|scope| {
         let leave = |name| scope.spawn(move || (name, fleet.leave(name, &["--force"])));
         ["held", "dead"]
@@ -117,7 +123,7 @@ fn clusters_are_given_up_and_keep_what_runs(fleet: &Fleet, agents: &Agents) {
     assert!(removed.is_empty(), "{removed:?}");
 }
 
-fn one_that_was_given_up_comes_back(fleet: &Fleet, agents: &Agents) {
+fn one_that_was_given_up_comes_back(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Good);
     fleet.apply("hub", &cluster("dead"));
     eventually("it has joined again, and has the placement", || {
@@ -126,7 +132,7 @@ fn one_that_was_given_up_comes_back(fleet: &Fleet, agents: &Agents) {
 }
 
 /// The finalizers of its Works are not waited for: nobody takes them off.
-fn a_namespace_that_goes_under_a_dead_agent_comes_back(fleet: &Fleet, agents: &Agents) {
+fn a_namespace_that_goes_under_a_dead_agent_comes_back(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Silent);
     let uid = || fleet.get("hub", "ns fleet-member-dead", "{.metadata.uid}");
     let before = uid();
@@ -148,7 +154,7 @@ fn a_namespace_that_goes_under_a_dead_agent_comes_back(fleet: &Fleet, agents: &A
     assert!(removed.is_empty(), "{removed:?}");
 }
 
-fn one_whose_cluster_is_gone_goes(fleet: &Fleet, agents: &Agents) {
+fn one_whose_cluster_is_gone_goes(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Silent);
     fleet.kubectl("hub", "delete cluster dead --wait=false");
     let patch = r#"patch cluster dead --type=merge -p {"metadata":{"finalizers":null}}"#;
@@ -160,8 +166,12 @@ fn one_whose_cluster_is_gone_goes(fleet: &Fleet, agents: &Agents) {
     });
 }
 
-fn a_silent_agent_is_named(fleet: &Fleet, agents: &Agents) {
+fn a_silent_agent_is_named(Bed { agents, fleet }: &Bed) {
     agents.behave("quiet", Behaviour::Silent);
+    eventually("the hub has noticed the silence", || {
+        let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
+        fleet.get("hub", "cluster quiet", healthy) != "True"
+    });
     fleet.kubectl("hub", "delete crp web --wait=false");
     eventually("what the deletion waits for is told", || {
         condition(fleet, "web", "Deleting", "message")
@@ -171,28 +181,4 @@ fn a_silent_agent_is_named(fleet: &Fleet, agents: &Agents) {
     eventually("the placement is gone", || {
         fleet.get("hub", "crp web", "{.kind}").is_empty()
     });
-}
-
-/// The agent has left, since the hub was to deliver: it does what the agent can't do any more, and then takes
-/// its own rights away.
-pub fn a_cluster_is_purged_while_its_mode_changes(fleet: &Fleet, agents: &Agents) {
-    agents.behave("member-1", Behaviour::HoldsOn);
-    let member = fleet.kubeconfig("member-1");
-    let member = member.to_string_lossy();
-    let push = ["--to", "push", "--member-kubeconfig", &member];
-    let said = migrate(fleet, &[&push[..], &["--timeout", "5s"]].concat());
-    let said = said.unwrap_err();
-    assert!(said.contains("agent to leave"), "{said}");
-    let rights = "clusterrolebinding windlass-hub";
-    assert!(!fleet.get("member-1", rights, "{.kind}").is_empty());
-    std::thread::scope(|scope| {
-        let left = scope.spawn(|| fleet.leave("member-1", &["--purge"]));
-        eventually("the cluster leaves", || {
-            let path = "{.metadata.deletionTimestamp}";
-            !fleet.get("hub", "cluster member-1", path).is_empty()
-        });
-        agents.behave("member-1", Behaviour::Good);
-        left.join().unwrap().unwrap();
-    });
-    assert_eq!(fleet.get("member-1", rights, "{.kind}"), "");
 }

@@ -80,9 +80,9 @@ impl Twins {
     }
 
     /// The one takes nothing of the other along.
-    pub fn go(self, fleet: &Fleet) {
+    pub fn go(&self, fleet: &Fleet) {
         fleet.kubectl("hub", "delete rp x -n twin --timeout=60s");
-        let [first, _] = self.uids;
+        let [first, _] = &self.uids;
         eventually("the second is gone", || {
             uids(fleet) == [first.clone(), String::new()]
         });

@@ -1,0 +1,208 @@
+//! A cluster that changes between delivery by its agent and delivery by push.
+
+use windlass_tests::agents::{Agents, Behaviour};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use super::names::{self, Twins};
+use super::{PLACEMENT, cluster, is_available_at, refused};
+
+const ENVELOPED: &str = r"
+apiVersion: v1
+kind: Namespace
+metadata: {name: web}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings, namespace: web}
+data: {a: '1'}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourceEnvelope
+metadata: {name: inside, namespace: web}
+data:
+  quota.yaml: {apiVersion: v1, kind: ConfigMap, metadata: {name: enveloped, namespace: web}, data: {b: '1'}}
+";
+
+/// UIDs of what is placed on a member.
+fn placed(fleet: &Fleet, member: &str) -> Vec<String> {
+    ["ns web", "cm settings -n web", "cm enveloped -n web"]
+        .iter()
+        .map(|what| fleet.get(member, what, "{.metadata.uid}"))
+        .collect()
+}
+
+/// AppliedWorks of placement `web` on a member, and who owns the object that came in an envelope.
+fn ownership(fleet: &Fleet, member: &str) -> (Vec<String>, String) {
+    let works = fleet.get(member, "appliedworks", "{.items[*].metadata.name}");
+    let works = works
+        .split_whitespace()
+        .filter(|name| name.starts_with("web-"));
+    let mut works: Vec<String> = works.map(str::to_owned).collect();
+    works.sort();
+    let owner = "{.metadata.ownerReferences[*].name}";
+    (works, fleet.get(member, "cm enveloped -n web", owner))
+}
+
+/// A member whose agent has placed everything.
+struct Bed {
+    agents: Agents,
+    fleet: Fleet,
+    /// The UIDs of the objects that the agent has placed.
+    uids: Vec<String>,
+    twins: Twins,
+}
+
+pub(super) fn tests() -> Group {
+    scenarios! { set_up;
+        a_change_that_is_called_off_is_not_said_to_go_on,
+        a_cluster_changes_its_mode_and_keeps_everything,
+        a_cluster_is_purged_while_its_mode_changes after [a_cluster_changes_its_mode_and_keeps_everything],
+    }
+    .build()
+}
+
+fn set_up() -> Bed {
+    let mut fleet = Fleet::up("migrate", 1);
+    let crds = fleet.windlass(&["crds"]).unwrap();
+    fleet.apply("hub", &crds);
+    // An agent finds its own CRD on the member.
+    fleet.apply("member-1", &crds);
+    fleet.start_hub();
+    let agents = Agents::start(&fleet);
+    agents.apply_on("member-1", &fleet.kubeconfig("member-1"));
+    fleet.apply("hub", &cluster("member-1"));
+    fleet.apply("hub", ENVELOPED);
+    fleet.apply("hub", PLACEMENT);
+    eventually("the agent has placed everything", || {
+        is_available_at(&fleet, "0") && !placed(&fleet, "member-1").contains(&String::new())
+    });
+    let uids = placed(&fleet, "member-1");
+    assert_eq!(ownership(&fleet, "member-1").0.len(), 2);
+    let twins = names::place_two_of_one_name(&fleet);
+    Bed {
+        agents,
+        fleet,
+        uids,
+        twins,
+    }
+}
+
+fn a_cluster_changes_its_mode_and_keeps_everything(bed: &Bed) {
+    let Bed {
+        agents,
+        fleet,
+        uids,
+        twins,
+    } = bed;
+    to_push(fleet);
+    twins.are_as_they_were(fleet);
+    assert_eq!(placed(fleet, "member-1"), *uids);
+    // The member's own garbage collector lets the emptied AppliedWork go.
+    eventually("everything is under one AppliedWork", || {
+        ownership(fleet, "member-1") == (vec!["web-work".to_owned()], "web-work".to_owned())
+    });
+    assert_eq!(agents.removed().len(), 0);
+    fleet.apply("hub", &ENVELOPED.replace("'1'", "'2'"));
+    eventually("the hub delivers", || {
+        fleet.get("member-1", "cm settings -n web", "{.data.a}") == "2"
+            && fleet.get("member-1", "cm enveloped -n web", "{.data.b}") == "2"
+            && condition(fleet, "web", "Available", "status") == "True"
+    });
+
+    to_pull(fleet);
+    twins.are_as_they_were(fleet);
+    twins.go(fleet);
+    assert_eq!(placed(fleet, "member-1"), *uids);
+    let (works, owner) = ownership(fleet, "member-1");
+    assert_eq!(works.len(), 2);
+    assert!(owner.starts_with("web-work-envelope-"), "{owner}");
+    fleet.apply("hub", &ENVELOPED.replace("'1'", "'3'"));
+    eventually("the agent delivers", || {
+        fleet.get("member-1", "cm settings -n web", "{.data.a}") == "3"
+            && fleet.get("member-1", "cm enveloped -n web", "{.data.b}") == "3"
+            && condition(fleet, "web", "Available", "status") == "True"
+    });
+    assert_eq!(placed(fleet, "member-1"), *uids);
+}
+
+fn migrate(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
+    let hub = fleet.kubeconfig("hub");
+    let hub = hub.to_string_lossy();
+    let mut all = vec!["migrate", "member-1", "--hub-kubeconfig", &hub];
+    all.extend(args);
+    fleet.windlass(&all)
+}
+
+fn a_change_that_is_called_off_is_not_said_to_go_on(Bed { fleet, .. }: &Bed) {
+    let migrating = || {
+        let path = "{.status.conditions[?(@.type==\"Migrating\")].status}";
+        fleet.get("hub", "cluster member-1", path)
+    };
+    let annotate = "annotate cluster member-1 windlass.dev/migrate-to";
+    fleet.kubectl("hub", &format!("{annotate}=push"));
+    eventually("it waits for credentials", || migrating() == "True");
+    fleet.kubectl("hub", &format!("{annotate}-"));
+    eventually("nothing is said of it", || migrating().is_empty());
+}
+
+fn to_push(fleet: &Fleet) {
+    refused::a_change_waits_for_what_is_refused(fleet, "push");
+    let refused = fleet.windlass(&[
+        "join",
+        "member-1",
+        "--hub-kubeconfig",
+        &fleet.kubeconfig("hub").to_string_lossy(),
+        "--member-kubeconfig",
+        &fleet.kubeconfig("member-1").to_string_lossy(),
+    ]);
+    assert!(refused.unwrap_err().contains("windlass migrate member-1"));
+    let member = fleet.kubeconfig("member-1");
+    let said = migrate(
+        fleet,
+        &[
+            "--to",
+            "push",
+            "--member-kubeconfig",
+            &member.to_string_lossy(),
+        ],
+    );
+    assert!(said.unwrap().contains("is in push mode"));
+    assert_eq!(fleet.get("hub", "ns fleet-member-member-1", "{.kind}"), "");
+}
+
+fn to_pull(fleet: &Fleet) {
+    refused::a_change_waits_for_what_is_refused(fleet, "pull");
+    let said = migrate(fleet, &["--to", "pull", "--agent", "User:user-member-1"]);
+    assert!(said.unwrap().contains("is in pull mode"));
+    let secret = "secret windlass-cluster-member-1 -n fleet-system";
+    assert_eq!(fleet.get("hub", secret, "{.kind}"), "");
+    let role = "clusterrolebinding windlass-hub";
+    assert_eq!(fleet.get("member-1", role, "{.kind}"), "");
+}
+
+/// The agent has left, since the hub was to deliver: it does what the agent can't do any more, and then takes
+/// its own rights away.
+fn a_cluster_is_purged_while_its_mode_changes(Bed { agents, fleet, .. }: &Bed) {
+    agents.behave("member-1", Behaviour::HoldsOn);
+    let member = fleet.kubeconfig("member-1");
+    let member = member.to_string_lossy();
+    let push = ["--to", "push", "--member-kubeconfig", &member];
+    let said = migrate(fleet, &[&push[..], &["--timeout", "5s"]].concat());
+    let said = said.unwrap_err();
+    assert!(said.contains("agent to leave"), "{said}");
+    let rights = "clusterrolebinding windlass-hub";
+    assert!(!fleet.get("member-1", rights, "{.kind}").is_empty());
+    std::thread::scope(|scope| {
+        let left = scope.spawn(|| fleet.leave("member-1", &["--purge"]));
+        eventually("the cluster leaves", || {
+            let path = "{.metadata.deletionTimestamp}";
+            !fleet.get("hub", "cluster member-1", path).is_empty()
+        });
+        agents.behave("member-1", Behaviour::Good);
+        left.join().unwrap().unwrap();
+    });
+    assert_eq!(fleet.get("member-1", rights, "{.kind}"), "");
+    eventually("everything is gone", || {
+        placed(fleet, "member-1").iter().all(String::is_empty)
+    });
+}
