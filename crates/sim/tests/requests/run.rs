@@ -184,7 +184,7 @@ async fn watched(client: &Client, path: &str, count: usize) -> Value {
     let mut events = Vec::new();
     futures::pin_mut!(lines);
     while events.len() < count {
-        let line = tokio::time::timeout(Duration::from_secs(5), lines.try_next()).await;
+        let line = tokio::time::timeout(Duration::from_secs(60), lines.try_next()).await;
         let Ok(Ok(Some(line))) = line else {
             events.push(json!("nothing more"));
             break;

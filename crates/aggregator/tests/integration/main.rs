@@ -1,0 +1,7 @@
+//! Tests the status of placements.
+
+mod clusters;
+mod common;
+mod matrix;
+mod properties;
+mod seed;

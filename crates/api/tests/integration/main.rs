@@ -1,0 +1,4 @@
+//! Tests quantities and the CRDs.
+
+mod quantity;
+mod schema;

@@ -1,0 +1,6 @@
+//! Tests the objects, references and state of components, and a whole operator.
+
+mod objects;
+mod readme;
+mod references;
+mod state;

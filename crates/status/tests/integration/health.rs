@@ -1,0 +1,666 @@
+//! Health: for each override, a case where it applies and one where it does not, and results that it never changes.
+#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use windlass_status::health::{Override, assess, is_scaled_to_zero, is_tracked};
+use windlass_status::kstatus::Status::{self, Current, Failed, InProgress, Terminating, Unknown};
+use windlass_status::kstatus::compute;
+
+/// A description, apiVersion, kind, the rest of the object, its status, the reason, and the override that applied.
+type Row = (
+    &'static str,
+    &'static str,
+    &'static str,
+    Value,
+    Status,
+    &'static str,
+    Option<Override>,
+);
+
+fn now() -> Timestamp {
+    Timestamp::from_second(1_800_000_000).unwrap()
+}
+
+fn check(rows: Vec<Row>) {
+    for (what, version, kind, rest, status, reason, by) in rows {
+        let mut object = rest;
+        object["apiVersion"] = json!(version);
+        object["kind"] = json!(kind);
+        let health = assess(&object, now());
+        let is = (health.verdict.status, health.reason(), health.by);
+        assert_eq!(is, (status, reason, by), "{what}");
+        if by.is_none() {
+            assert_eq!(health.verdict, compute(&object, now()), "{what}");
+        }
+    }
+}
+
+/// An object with these conditions: type, status, reason.
+fn says(list: &[(&str, &str, &str)]) -> Value {
+    let conditions: Vec<Value> = list
+        .iter()
+        .map(|(kind, status, reason)| json!({"type": kind, "status": status, "reason": reason}))
+        .collect();
+    json!({"status": {"conditions": conditions}})
+}
+
+/// Of generation 2, with one condition of generation `of`.
+fn condition_of(kind: &str, status: &str, of: i64) -> Value {
+    json!({"metadata": {"generation": 2}, "status": {"conditions": [
+        {"type": kind, "status": status, "reason": "R", "observedGeneration": of}]}})
+}
+
+#[test]
+fn built_in_kinds() {
+    use Override::{ClaimLost, JobMustComplete, LoadBalancerAddress, PodFailed};
+    let started = json!({"status": {"startTime": "2026-01-01T00:00:00Z"}});
+    let phase = |phase: &str| json!({"status": {"phase": phase}});
+    let balancer = |ingress: Value| {
+        json!({"spec": {"type": "LoadBalancer", "clusterIP": "10.0.0.1"},
+               "status": {"loadBalancer": {"ingress": ingress}}})
+    };
+    let (job, pod, claim) = ("Job", "Pod", "PersistentVolumeClaim");
+    let no_address = "NoLoadBalancerAddress";
+    check(vec![
+        (
+            "a job that runs",
+            "batch/v1",
+            job,
+            started.clone(),
+            InProgress,
+            "JobNotComplete",
+            Some(JobMustComplete),
+        ),
+        (
+            "a job that has not begun",
+            "batch/v1",
+            job,
+            json!({}),
+            InProgress,
+            "JobNotStarted",
+            None,
+        ),
+        (
+            "a complete job",
+            "batch/v1",
+            job,
+            says(&[("Complete", "True", "")]),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a failed job",
+            "batch/v1",
+            job,
+            says(&[("Failed", "True", "")]),
+            Failed,
+            "JobFailed",
+            None,
+        ),
+        (
+            "another group's job",
+            "x.io/v1",
+            job,
+            started,
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a failed pod",
+            "v1",
+            pod,
+            phase("Failed"),
+            Failed,
+            "PodFailed",
+            Some(PodFailed),
+        ),
+        (
+            "a pod that has succeeded",
+            "v1",
+            pod,
+            phase("Succeeded"),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a pod in an unknown phase",
+            "v1",
+            pod,
+            phase("Unknown"),
+            Unknown,
+            "",
+            None,
+        ),
+        (
+            "a balancer with an ip",
+            "v1",
+            "Service",
+            balancer(json!([{"ip": "192.0.2.1"}])),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a balancer with a name",
+            "v1",
+            "Service",
+            balancer(json!([{}, {"hostname": "a"}])),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a balancer with an empty address",
+            "v1",
+            "Service",
+            balancer(json!([{"ip": ""}])),
+            InProgress,
+            no_address,
+            Some(LoadBalancerAddress),
+        ),
+        (
+            "a balancer without one",
+            "v1",
+            "Service",
+            balancer(Value::Null),
+            InProgress,
+            no_address,
+            Some(LoadBalancerAddress),
+        ),
+        (
+            "a balancer without a cluster ip",
+            "v1",
+            "Service",
+            json!({"spec": {"type": "LoadBalancer"}}),
+            InProgress,
+            "NoIPAssigned",
+            None,
+        ),
+        (
+            "a plain service",
+            "v1",
+            "Service",
+            json!({"spec": {"type": "ClusterIP"}}),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "a lost claim",
+            "v1",
+            claim,
+            phase("Lost"),
+            Failed,
+            "ClaimLost",
+            Some(ClaimLost),
+        ),
+        (
+            "a claim that waits",
+            "v1",
+            claim,
+            phase("Pending"),
+            InProgress,
+            "NotBound",
+            None,
+        ),
+        (
+            "a bound claim",
+            "v1",
+            claim,
+            phase("Bound"),
+            Current,
+            "",
+            None,
+        ),
+    ]);
+}
+
+#[test]
+fn custom_resources() {
+    use Override::{Degraded, NotAvailable, NotReported, StaleCondition};
+    let ours = "addons.windlass.dev/v1alpha1";
+    let broken = [("Degraded", "True", "Lost"), ("Ready", "False", "R")];
+    let unavailable = says(&[("Available", "False", "R")]);
+    let both = says(&[("Available", "False", "R"), ("Ready", "True", "")]);
+    check(vec![
+        (
+            "one of ours that is degraded",
+            ours,
+            "Addon",
+            says(&broken),
+            Failed,
+            "Lost",
+            Some(Degraded),
+        ),
+        (
+            "degraded, and tried again",
+            ours,
+            "Addon",
+            says(&[
+                ("Degraded", "True", "D"),
+                ("Reconciling", "True", "Retried"),
+            ]),
+            InProgress,
+            "Retried",
+            None,
+        ),
+        (
+            "degraded and ready",
+            ours,
+            "Addon",
+            says(&[("Ready", "True", ""), ("Degraded", "True", "")]),
+            Failed,
+            "Degraded",
+            Some(Degraded),
+        ),
+        (
+            "one of ours that is not",
+            ours,
+            "Addon",
+            says(&[("Degraded", "False", ""), ("Ready", "True", "")]),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "one of ours that its controller has not seen",
+            "workloads.windlass.dev/v1alpha1",
+            "Runtime",
+            json!({"metadata": {"generation": 1}}),
+            InProgress,
+            "NotReported",
+            Some(NotReported),
+        ),
+        (
+            "one of ours that says anything but whether it is ready",
+            "workloads.windlass.dev/v1alpha1",
+            "Runtime",
+            says(&[("Progressing", "True", "R"), ("Degraded", "False", "")]),
+            InProgress,
+            "NotReported",
+            Some(NotReported),
+        ),
+        (
+            "one of ours that keeps no conditions",
+            ours,
+            "AddonChart",
+            json!({}),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "somebody else's",
+            "windlass.dev.x.io/v1",
+            "Addon",
+            says(&broken),
+            InProgress,
+            "R",
+            None,
+        ),
+        (
+            "of a group that ends alike",
+            "notwindlass.dev/v1",
+            "Addon",
+            says(&broken),
+            InProgress,
+            "R",
+            None,
+        ),
+        (
+            "stalled and degraded",
+            ours,
+            "Addon",
+            says(&[("Stalled", "True", "S"), ("Degraded", "True", "D")]),
+            Failed,
+            "S",
+            None,
+        ),
+        (
+            "ready, of an older generation",
+            "x.io/v1",
+            "Foo",
+            condition_of("Ready", "True", 1),
+            InProgress,
+            "StaleCondition",
+            Some(StaleCondition),
+        ),
+        (
+            "available, of an older generation",
+            "x.io/v1",
+            "Foo",
+            condition_of("Available", "True", 1),
+            InProgress,
+            "StaleCondition",
+            Some(StaleCondition),
+        ),
+        (
+            "ready, of this generation",
+            "x.io/v1",
+            "Foo",
+            condition_of("Ready", "True", 2),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "not ready, of an older generation",
+            "x.io/v1",
+            "Foo",
+            condition_of("Ready", "False", 1),
+            InProgress,
+            "R",
+            None,
+        ),
+        (
+            "another condition of an older generation",
+            "x.io/v1",
+            "Foo",
+            condition_of("Synced", "True", 1),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "not available",
+            "x.io/v1",
+            "Foo",
+            unavailable.clone(),
+            InProgress,
+            "R",
+            Some(NotAvailable),
+        ),
+        (
+            "perhaps available",
+            "x.io/v1",
+            "Foo",
+            says(&[("Available", "Unknown", "")]),
+            InProgress,
+            "NotAvailable",
+            Some(NotAvailable),
+        ),
+        (
+            "not available, but ready",
+            "x.io/v1",
+            "Foo",
+            both,
+            Current,
+            "",
+            None,
+        ),
+        (
+            "no conditions",
+            "x.io/v1",
+            "Foo",
+            json!({}),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "one of Kubernetes' own",
+            "apiregistration.k8s.io/v1",
+            "APIService",
+            unavailable.clone(),
+            Current,
+            "",
+            None,
+        ),
+        (
+            "from a CRD, whatever its group ends in",
+            "gateway.networking.k8s.io/v1",
+            "Gateway",
+            unavailable,
+            InProgress,
+            "R",
+            Some(NotAvailable),
+        ),
+    ]);
+}
+
+#[test]
+fn where_no_override_is_asked() {
+    let pod = |metadata: Value| json!({"metadata": metadata, "status": {"phase": "Failed", "observedGeneration": 1}});
+    let deleted = json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
+    let unseen = "LatestGenerationNotObserved";
+    let degraded = json!({"metadata": {"generation": 2},
+        "status": {"observedGeneration": 1, "conditions": [{"type": "Degraded", "status": "True"}]}});
+    check(vec![
+        (
+            "being deleted",
+            "v1",
+            "Pod",
+            pod(deleted),
+            Terminating,
+            "",
+            None,
+        ),
+        (
+            "not observed",
+            "v1",
+            "Pod",
+            pod(json!({"generation": 2})),
+            InProgress,
+            unseen,
+            None,
+        ),
+        (
+            "degraded as it was before",
+            "a.windlass.dev/v1",
+            "A",
+            degraded,
+            InProgress,
+            unseen,
+            None,
+        ),
+        (
+            "not readable",
+            "batch/v1",
+            "Job",
+            json!({"status": {"conditions": 5}}),
+            Unknown,
+            "",
+            None,
+        ),
+    ]);
+}
+
+/// Argo's Rollouts use this form, which kstatus can't read.
+#[test]
+fn an_observed_generation_may_be_a_string_of_digits() {
+    for (observed, available, expected) in [
+        ("2", "True", Current),
+        ("2", "False", InProgress),
+        ("1", "True", InProgress),
+        ("x2", "True", Unknown),
+        ("", "True", Unknown),
+    ] {
+        let rollout = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"generation": 2},
+            "status": {"observedGeneration": observed, "conditions": [{"type": "Available", "status": available}]}});
+        let status = assess(&rollout, now()).verdict.status;
+        assert_eq!(status, expected, "{observed:?} {available}");
+        assert_eq!(compute(&rollout, now()).status, Unknown);
+    }
+}
+
+/// Which objects' own status determines the availability of a placement.
+#[test]
+fn who_is_tracked() {
+    let says = |kind: &str| says(&[(kind, "False", "")]);
+    let odd = |conditions: Value| json!({"status": {"conditions": conditions}});
+    let rows = [
+        ("no status", "x.io/v1", "Foo", json!({}), false),
+        ("Ready", "x.io/v1", "Foo", says("Ready"), true),
+        ("Available", "x.io/v1", "Foo", says("Available"), true),
+        ("Reconciling", "x.io/v1", "Foo", says("Reconciling"), true),
+        ("Stalled", "x.io/v1", "Foo", says("Stalled"), true),
+        (
+            "not a standard one",
+            "x.io/v1",
+            "Foo",
+            says("Synced"),
+            false,
+        ),
+        ("another case", "x.io/v1", "Foo", says("ready"), false),
+        (
+            "Degraded of others",
+            "x.io/v1",
+            "Foo",
+            says("Degraded"),
+            false,
+        ),
+        (
+            "no list",
+            "x.io/v1",
+            "Foo",
+            odd(json!({"Ready": true})),
+            false,
+        ),
+        (
+            "not objects",
+            "x.io/v1",
+            "Foo",
+            odd(json!(["Ready"])),
+            false,
+        ),
+        (
+            "no status at all",
+            "x.io/v1",
+            "Foo",
+            json!({"status": 5}),
+            false,
+        ),
+        (
+            "one of them can't be read",
+            "x.io/v1",
+            "Foo",
+            odd(json!([5, {"type": "Ready", "status": "True"}])),
+            true,
+        ),
+        (
+            "of a CRD",
+            "gateway.networking.k8s.io/v1",
+            "Foo",
+            says("Ready"),
+            true,
+        ),
+        ("built in", "batch/v1", "Job", says("Ready"), false),
+        ("the core group", "v1", "Pod", says("Ready"), false),
+        (
+            "served",
+            "apiregistration.k8s.io/v1",
+            "APIService",
+            says("Available"),
+            false,
+        ),
+        (
+            "ours",
+            "workloads.windlass.dev/v1alpha1",
+            "Runtime",
+            json!({}),
+            true,
+        ),
+        (
+            "ours, Degraded",
+            "addons.windlass.dev/v1alpha1",
+            "AddonChart",
+            says("Degraded"),
+            true,
+        ),
+        (
+            "ours, silent",
+            "addons.windlass.dev/v1alpha1",
+            "AddonChart",
+            json!({}),
+            false,
+        ),
+        (
+            "of a group that ends alike",
+            "notwindlass.dev/v1",
+            "Runtime",
+            json!({}),
+            false,
+        ),
+    ];
+    for (what, version, kind, mut object, expected) in rows {
+        object["apiVersion"] = json!(version);
+        object["kind"] = json!(kind);
+        assert_eq!(is_tracked(&object), expected, "{what}");
+    }
+}
+
+#[test]
+fn what_is_said_of_it() {
+    let said = |object: Value| assess(&object, now()).why();
+    let with = |condition: Value| {
+        json!({"apiVersion": "x.io/v1", "kind": "Foo", "metadata": {"generation": 2},
+               "status": {"conditions": [condition]}})
+    };
+    let stalled = |reason: &str, message: &str| {
+        with(json!({"type": "Stalled", "status": "True", "reason": reason, "message": message}))
+    };
+    for (reason, message, expected) in [
+        ("R", "m", "R: m"),
+        ("", "m", "m"),
+        ("R", "", "R"),
+        ("", "", "it reports that it is not ready"),
+    ] {
+        assert_eq!(said(stalled(reason, message)), expected);
+    }
+    let stale = json!({"type": "Ready", "status": "True", "reason": "Ok", "observedGeneration": 1});
+    assert_eq!(
+        said(with(stale)),
+        "condition Ready is for generation 1, but the latest is 2"
+    );
+    let mut unseen = with(json!({"type": "Ready", "status": "True"}));
+    unseen["status"]["observedGeneration"] = json!(1);
+    assert_eq!(
+        said(unseen),
+        "its controller has seen generation 1, but the latest is 2"
+    );
+}
+
+#[test]
+fn zero() {
+    for (status, reason, expected) in [
+        ("True", "ScaledToZero", true),
+        ("True", "RuntimeReady", false),
+        ("False", "ScaledToZero", false),
+    ] {
+        let object = says(&[("Ready", status, reason)]);
+        assert_eq!(is_scaled_to_zero(&object), expected, "{status} {reason}");
+    }
+}
+
+/// For all recorded objects: an override never improves the result.
+#[test]
+fn an_override_never_makes_better() {
+    let recorded = [
+        include_str!("../kstatus/vectors.jsonl"),
+        include_str!("../kstatus/found.jsonl"),
+    ];
+    let rank = |status| match status {
+        Current => 0,
+        InProgress => 1,
+        Failed => 2,
+        Terminating | Unknown => 3,
+    };
+    let mut used = BTreeSet::new();
+    for line in recorded.into_iter().flat_map(str::lines) {
+        let vector: Value = serde_json::from_str(line).unwrap();
+        let (health, plain) = (
+            assess(&vector["object"], now()),
+            compute(&vector["object"], now()),
+        );
+        used.extend(health.by);
+        let worse = rank(health.verdict.status) > rank(plain.status);
+        assert_eq!(worse, health.by.is_some(), "{}", vector["id"]);
+    }
+    assert!(used.len() > 4, "{used:?}");
+}

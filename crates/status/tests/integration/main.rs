@@ -1,0 +1,6 @@
+//! Tests health, kstatus, the processing clock and transitions.
+
+mod health;
+mod kstatus;
+mod processing;
+mod transitions;

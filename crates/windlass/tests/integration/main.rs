@@ -1,0 +1,3 @@
+//! Tests the public paths of the workspace. The program `simulation` tests the whole hub.
+
+mod public_paths;
