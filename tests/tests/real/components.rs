@@ -1,10 +1,16 @@
 //! `crates/component` on a real control plane: controllers in this process, of kinds that the suite defines, and
 //! what a user sees of them through the API.
 #![allow(
-    clippy::unwrap_used,
     clippy::disallowed_methods,
-    reason = "a test that can't go on fails, and one that measures has a clock"
+    reason = "deadlines need a clock, and controllers run as plain tasks"
 )]
+
+/// Lists async functions of a [`Bed`] as cases.
+macro_rules! cases {
+    ($($name:ident),* $(,)?) => {
+        vec![$($crate::components::case(stringify!($name), $name)),*]
+    };
+}
 
 mod bed;
 mod deaths;
@@ -18,46 +24,84 @@ mod site;
 mod thing;
 mod waves;
 
-use std::sync::Arc;
+use tokio::runtime::Runtime;
+use windlass_tests::{Concurrent, Fleet, Group, Scenarios};
 
-use bed::Bed;
-use tokio::task::JoinSet;
-use windlass_tests::Fleet;
+use self::bed::Bed;
 
-#[test]
-fn components_live_on_a_real_cluster() {
-    log::keep();
-    let fleet = Fleet::up("components", 1);
-    // Every case has names of its own, so that they run beside each other.
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    runtime.block_on(async {
-        let bed = Arc::new(Bed::new(&fleet.kubeconfig("member-1")).await);
-        let mut cases = JoinSet::new();
-        rows::all(&bed, &mut cases);
-        // Those measure time, and have the cluster for themselves.
-        let mut failed = finished(&mut cases).await;
-        policies::all(&bed, &mut cases);
-        waves::all(&bed, &mut cases);
-        deletion::all(&bed, &mut cases);
-        deaths::all(&bed, &mut cases);
-        input::all(&bed, &mut cases);
-        let kubeconfig = fleet.kubeconfig("member-1");
-        let (of_site, in_site) = (Arc::clone(&bed), kubeconfig.clone());
-        cases.spawn(async move { site::the_example_lives(&of_site, &in_site).await });
-        failed += finished(&mut cases).await;
-        assert_eq!(failed, 0, "cases failed; what they say stands above");
-        deletion::an_api_without_a_server(&bed).await;
-        rest::nothing_is_written_at_rest(&bed).await;
-        rest::a_start_over_a_settled_world_writes_nothing(&bed).await;
-        rest::no_secret_is_told(&bed).await;
-    });
+/// A named scenario. It uses object names of its own, so that it can run at the same time as others.
+type Case = (&'static str, Concurrent<Fixture>);
+
+/// The order of the fields matters: the controllers must end before their cluster does.
+struct Fixture {
+    bed: Bed,
+    runtime: Runtime,
+    fleet: Fleet,
 }
 
-/// Waits for cases; how many have failed.
-async fn finished(cases: &mut JoinSet<()>) -> usize {
-    let mut failed = 0;
-    while let Some(case) = cases.join_next().await {
-        failed += usize::from(case.is_err());
+impl Fixture {
+    fn up() -> Self {
+        log::start();
+        thing::forget_asked();
+        let fleet = Fleet::up("components", 1);
+        let runtime = Runtime::new().unwrap();
+        let bed = runtime.block_on(Bed::new(&fleet.kubeconfig("member-1")));
+        Self {
+            bed,
+            runtime,
+            fleet,
+        }
     }
-    failed
+
+    fn run(&self, scenario: impl AsyncFnOnce(&Bed)) {
+        self.runtime.block_on(scenario(&self.bed));
+    }
+}
+
+fn case(name: &'static str, scenario: impl AsyncFn(&Bed) + Copy + Send + Sync + 'static) -> Case {
+    (name, Box::new(move |fixture| fixture.run(scenario)))
+}
+
+fn the_example_lives(fixture: &Fixture) {
+    let kubeconfig = fixture.fleet.kubeconfig("member-1");
+    fixture.run(async |bed| site::the_example_lives(bed, &kubeconfig).await);
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let example: Case = ("the_example_lives", Box::new(the_example_lives));
+    let others = [
+        policies::all(),
+        waves::all(),
+        deletion::all(),
+        deaths::all(),
+        input::all(),
+        vec![example],
+    ];
+    let scenarios = Scenarios::new(module_path!(), Fixture::up)
+        // These watch states before a timeout, so they have the cluster to themselves.
+        .together(rows::all())
+        .together(others.into_iter().flatten())
+        .then("an_api_without_a_server", &[], |fixture| {
+            fixture.run(deletion::an_api_without_a_server);
+        })
+        .then(
+            "nothing_is_written_at_rest",
+            &["what_the_server_refuses_quotes_no_secret"],
+            |fixture| fixture.run(rest::nothing_is_written_at_rest),
+        )
+        .then(
+            "a_start_over_a_settled_world_writes_nothing",
+            &["from_first_seen_to_ready", "nothing_is_written_at_rest"],
+            |fixture| fixture.run(rest::a_start_over_a_settled_world_writes_nothing),
+        )
+        .then(
+            "no_secret_is_told",
+            &[
+                "what_is_missing_is_waited_for",
+                "another_digest_starts_anew",
+                "nothing_is_written_at_rest",
+            ],
+            |fixture| fixture.run(rest::no_secret_is_told),
+        );
+    vec![scenarios.build()]
 }

@@ -1,14 +1,13 @@
 //! The hub dies at every write that a placement's life takes, and at random instants of a rollout.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_tests::deaths::{ALONE, Deaths, Mortal, alone};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// How often the hub is killed in the midst of a rollout.
 const KILLS: usize = 30;
 /// So many writes lie between two deaths in a life; there are as many lives, each one write later.
-const STRIDE: usize = 8;
+pub(crate) const STRIDE: usize = 8;
 /// A placement's life takes more writes than these.
 const WRITES: usize = 40;
 
@@ -118,11 +117,79 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     for member in MEMBERS {
         assert!(is_left_alone(fleet, member), "{deaths:?}: {member}");
     }
-    hub.count()
+    let died = hub.count();
+    println!("{deaths:?}: {died}");
+    died
 }
 
-#[test]
-fn dying_at_every_write() {
+pub(crate) fn tests() -> Vec<Group> {
+    let mut walks = scenarios! { set_up; dying_at_every_write };
+    for deaths in strides() {
+        walks = walks.then(&name_of(deaths), &[], move |fixture| {
+            let died = live(&fixture.fleet, deaths);
+            assert!(died > WRITES / STRIDE / 2, "died {died} times");
+        });
+    }
+    vec![
+        walks.after_each(foreign_objects_are_untouched).build(),
+        scenarios! { dying_at_any_instant }.build(),
+    ]
+}
+
+/// Lives of a hub that gets further than one write, and so has work in progress when it dies.
+fn strides() -> Vec<Deaths> {
+    let life = |(mode, first)| Deaths {
+        mode,
+        first,
+        next: STRIDE,
+    };
+    // Dying before a write differs from dying after the previous one only for concurrent writes. So one life is
+    // enough for that, and one for lost answers.
+    if !is_full() {
+        let after = (1..=STRIDE).step_by(2).map(|first| ("after", first));
+        return after
+            .chain([("before", 1), ("lost", 2)])
+            .map(life)
+            .collect();
+    }
+    [("after", 1), ("before", 1), ("lost", 2)]
+        .into_iter()
+        .flat_map(|(mode, from)| (from..from + STRIDE).map(move |first| life((mode, first))))
+        .collect()
+}
+
+/// Whether to try every offset, which takes much longer.
+fn is_full() -> bool {
+    std::env::var_os("WINDLASS_TEST_FULL").is_some()
+}
+
+/// Every mode at every offset with `WINDLASS_TEST_FULL=1`, and nothing without it.
+pub(crate) fn full_strides() -> impl Iterator<Item = Deaths> {
+    let modes = ["after", "before", "lost"].into_iter();
+    modes.filter(|_| is_full()).flat_map(|mode| {
+        (1..=STRIDE).map(move |first| Deaths {
+            mode,
+            first,
+            next: STRIDE,
+        })
+    })
+}
+
+/// The name of the test for one life.
+pub(crate) fn name_of(Deaths { mode, first, next }: Deaths) -> String {
+    match mode {
+        "lost" => format!("losing_the_answer_to_write_{first}_then_every_{next}"),
+        _ => format!("dying_{mode}_write_{first}_then_every_{next}"),
+    }
+}
+
+struct Fixture {
+    fleet: Fleet,
+    /// For each member, the version of an object that no placement selects.
+    foreign: Vec<String>,
+}
+
+fn set_up() -> Fixture {
     let fleet = Fleet::up("crash", MEMBERS.len());
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -139,40 +206,31 @@ fn dying_at_every_write() {
         fleet.get("hub", "cluster", healthy) == "True True"
     });
     drop(hub);
-    let walk = |mode: &'static str, first: usize, next: usize| {
-        let died = live(&fleet, Deaths { mode, first, next });
-        println!("{mode}:{first}/{next}: {died}");
-        died
+    Fixture { fleet, foreign }
+}
+
+/// The hub never gets further than one write.
+fn dying_at_every_write(fixture: &Fixture) {
+    let deaths = Deaths {
+        mode: "after",
+        first: 1,
+        next: 1,
     };
-    // A hub that never gets further than one write.
-    let died = walk("after", 1, 1);
+    let died = live(&fixture.fleet, deaths);
     assert!(died > WRITES, "died {died} times");
-    // One that gets further, and has something in mind when it dies. `WINDLASS_TEST_FULL=1` walks them all.
-    let full = std::env::var_os("WINDLASS_TEST_FULL").is_some();
-    for first in (1..=STRIDE).step_by(if full { 1 } else { 2 }) {
-        let died = walk("after", first, STRIDE);
-        assert!(died > WRITES / STRIDE / 2, "died {died} times");
-    }
-    // To die before a write is to die after the one before, but for writes that are under way together;
-    // so, and for lost answers, some do.
-    for (mode, first) in [("before", 1), ("lost", 2)] {
-        let last = if full { first + STRIDE - 1 } else { first };
-        for first in first..=last {
-            let died = walk(mode, first, STRIDE);
-            assert!(died > WRITES / STRIDE / 2, "{mode}: {died} times");
-        }
-    }
+}
+
+fn foreign_objects_are_untouched(Fixture { fleet, foreign }: &mut Fixture) {
     for (member, version) in MEMBERS.iter().zip(foreign) {
         assert_eq!(
             fleet.get(member, "cm foreign -n kept", "{.metadata.resourceVersion}"),
-            version,
+            *version,
             "what is not selected is not touched"
         );
     }
 }
 
 /// Changes roll through while the hub is killed at instants that look random, and are the same each time.
-#[test]
 fn dying_at_any_instant() {
     let fleet = Fleet::up("instants", 2);
     let members = MEMBERS;

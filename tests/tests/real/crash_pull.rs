@@ -1,10 +1,11 @@
 //! The hub dies after every write of a placement's life on a cluster with an agent, until the cluster's mode of
 //! delivery has changed to push; then it goes back, and the placement ends, without a death.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_tests::agents::Agents;
 use windlass_tests::deaths::{Deaths, Mortal};
-use windlass_tests::{Fleet, condition};
+use windlass_tests::{Fleet, Group, condition, scenarios};
+
+use crate::crash::{STRIDE, full_strides, name_of};
 
 /// Such a life takes more writes than these.
 const WRITES: usize = 20;
@@ -96,7 +97,7 @@ fn migrate(fleet: &Fleet, hub: &mut Mortal<'_>, to: &[&str]) {
 }
 
 /// One life; how often the hub died in it.
-fn live(fleet: &Fleet, agents: &Agents, deaths: Deaths) -> usize {
+fn live(Fixture { agents, fleet }: &Fixture, deaths: Deaths) -> usize {
     let removed = agents.removed();
     fleet.apply("hub", &content("1"));
     let mut hub = Mortal::start(fleet, deaths);
@@ -163,11 +164,31 @@ fn live(fleet: &Fleet, agents: &Agents, deaths: Deaths) -> usize {
             .is_empty()
             && fleet.get("hub", own, "{.kind}").is_empty()
     });
-    hub.count()
+    let died = hub.count();
+    println!("{deaths:?}: {died}");
+    died
 }
 
-#[test]
-fn dying_at_every_write_for_an_agent() {
+pub(crate) fn tests() -> Vec<Group> {
+    let mut walks = scenarios! { set_up;
+        dying_at_every_write_for_an_agent,
+    };
+    for deaths in full_strides() {
+        walks = walks.then(&name_of(deaths), &[], move |fixture| {
+            let died = live(fixture, deaths);
+            assert!(died > WRITES / STRIDE / 2, "died {died} times");
+        });
+    }
+    vec![walks.build()]
+}
+
+struct Fixture {
+    /// They come first, so that they end before their fleet.
+    agents: Agents,
+    fleet: Fleet,
+}
+
+fn set_up() -> Fixture {
     let fleet = Fleet::up("crash-pull", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -175,19 +196,16 @@ fn dying_at_every_write_for_an_agent() {
     fleet.apply("member-1", &crds);
     let agents = Agents::start(&fleet);
     agents.apply_on("member-1", &fleet.kubeconfig("member-1"));
-    let walk = |mode, first, next| {
-        let died = live(&fleet, &agents, Deaths { mode, first, next });
-        println!("{mode}:{first}/{next}: {died}");
-        died
+    Fixture { agents, fleet }
+}
+
+/// The hub never gets further than one write.
+fn dying_at_every_write_for_an_agent(fixture: &Fixture) {
+    let deaths = Deaths {
+        mode: "after",
+        first: 1,
+        next: 1,
     };
-    // A hub that never gets further than one write.
-    let died = walk("after", 1, 1);
+    let died = live(fixture, deaths);
     assert!(died > WRITES, "died {died} times");
-    if std::env::var_os("WINDLASS_TEST_FULL").is_some() {
-        for mode in ["after", "before", "lost"] {
-            for first in 1..=8 {
-                assert!(walk(mode, first, 8) > WRITES / 8 / 2, "{mode}:{first}");
-            }
-        }
-    }
 }

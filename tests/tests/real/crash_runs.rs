@@ -1,10 +1,11 @@
 //! The hub dies after every write of update runs: while they begin, wait, are approved, stopped and resumed,
 //! fail and go back, remove what is no longer placed, and are taken over from; and of an eviction that waits.
 //! No cluster is moved twice, none before its turn, and no approval is lost.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_tests::deaths::{Deaths, Mortal, alone};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::crash::{STRIDE, full_strides, name_of};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// Such a life takes more writes than these.
@@ -147,7 +148,9 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
             .is_empty()
             && MEMBERS.iter().all(is_gone)
     });
-    hub.count()
+    let died = hub.count();
+    println!("{deaths:?}: {died}");
+    died
 }
 
 /// A run through a gate, which is stopped at it.
@@ -245,8 +248,21 @@ fn removes(fleet: &Fleet, hub: &mut Mortal<'_>) {
     assert_eq!(versions(fleet), "3 ");
 }
 
-#[test]
-fn dying_at_every_write_of_runs() {
+pub(crate) fn tests() -> Vec<Group> {
+    let mut walks = scenarios! { set_up;
+        losing_every_other_answer,
+        dying_at_every_write_of_runs,
+    };
+    for deaths in full_strides() {
+        walks = walks.then(&name_of(deaths), &[], move |fleet| {
+            let died = live(fleet, deaths);
+            assert!(died > WRITES / STRIDE / 2, "died {died} times");
+        });
+    }
+    vec![walks.build()]
+}
+
+fn set_up() -> Fleet {
     let fleet = Fleet::up("crash-runs", 2);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
@@ -257,26 +273,35 @@ fn dying_at_every_write_of_runs() {
             fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
         }
         fleet.kubectl("hub", "label cluster member-1 only=yes");
-        eventually("the members have joined", || {
-            let path = "{.items[*].status.conditions[?(@.type==\"Joined\")].status}";
-            fleet.get("hub", "cluster", path) == "True True"
-        });
-    }
-    fleet.apply("hub", SETTING);
-    let walk = |mode, first, next| {
-        let died = live(&fleet, Deaths { mode, first, next });
-        println!("{mode}:{first}/{next}: {died}");
-        died
-    };
-    // Every other answer is lost: what was written is not known.
-    assert!(walk("lost", 2, 2) > WRITES / 4);
-    let died = walk("after", 1, 1);
-    assert!(died > WRITES, "died {died} times");
-    if std::env::var_os("WINDLASS_TEST_FULL").is_some() {
-        for mode in ["after", "before", "lost"] {
-            for first in 1..=8 {
-                assert!(walk(mode, first, 8) > WRITES / 8 / 2, "{mode}:{first}");
-            }
+        for type_ in ["Joined", "Healthy"] {
+            eventually(&format!("the members are {type_}"), || {
+                let path =
+                    format!("{{.items[*].status.conditions[?(@.type==\"{type_}\")].status}}");
+                fleet.get("hub", "cluster", &path) == "True True"
+            });
         }
     }
+    fleet.apply("hub", SETTING);
+    fleet
+}
+
+/// The hub doesn't know what it has written.
+fn losing_every_other_answer(fleet: &Fleet) {
+    let deaths = Deaths {
+        mode: "lost",
+        first: 2,
+        next: 2,
+    };
+    let lost = live(fleet, deaths);
+    assert!(lost > WRITES / 4, "lost {lost} answers");
+}
+
+fn dying_at_every_write_of_runs(fleet: &Fleet) {
+    let deaths = Deaths {
+        mode: "after",
+        first: 1,
+        next: 1,
+    };
+    let died = live(fleet, deaths);
+    assert!(died > WRITES, "died {died} times");
 }

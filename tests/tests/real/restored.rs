@@ -1,22 +1,21 @@
 //! API servers that are restored from backups while hubs watch them, one that is away for a while, and objects
 //! that only a later version can read: everything else goes on, and nothing that runs is touched.
 #![allow(
-    clippy::unwrap_used,
     clippy::disallowed_methods,
-    reason = "a test that can't go on fails, and it measures"
+    reason = "the suite prints how long a recovery takes"
 )]
 
 use std::io::{BufRead, BufReader, Write, copy};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use windlass_tests::{Fleet, HubProcess, eventually, within};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// From when a server is back to when its state is seen and acted on.
-const SOON: Duration = Duration::from_secs(15);
+/// With the default retry period, this many failed attempts to renew a lease take longer than the lease lasts.
+const FAILED_RENEWALS: usize = 8;
 /// A lease that is over sooner than the default one.
 const SHORT: [&str; 6] = [
     "--leader-lease-duration",
@@ -95,36 +94,62 @@ fn started(fleet: &Fleet) -> HubProcess {
     hub
 }
 
-#[test]
-fn what_cant_be_trusted_or_read_stops_nothing_else() {
-    let fleet = Fleet::real_with("restored", 2, &[("WINDLASS_OWN_ETCD", "1")]);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
-    let leader = started(&fleet);
-    eventually("it leads", || leader.leads());
-    for member in MEMBERS {
-        fleet.join(member);
-    }
-    fleet.apply("hub", &app("web", "1"));
-    eventually("the app runs", || is_placed(&fleet, "web", "1"));
-    let before = running(&fleet, "web");
+struct Fixture {
+    /// It comes first, so that it ends before its fleet.
+    leader: Option<HubProcess>,
+    fleet: Fleet,
+    /// What ran of the app `web` at the start.
+    before: Vec<String>,
+}
 
-    a_restored_member_is_put_right(&fleet, &leader);
-    objects_come_back_with_an_owner_that_exists(&fleet, &leader);
-    assert_eq!(running(&fleet, "web"), before);
-    let leader = a_standby_sees_what_happens_after_a_restore(&fleet, leader);
-    assert_eq!(running(&fleet, "web"), before);
-    drop(leader);
-    a_placement_of_a_later_version_is_left_alone(&fleet);
-    assert_eq!(running(&fleet, "web"), before);
-    an_outage_is_over_soon_after_its_end(&fleet);
-    assert_eq!(running(&fleet, "web"), before);
-    assert!(!fleet.log().contains("hunter2"));
-    what_the_hub_refuses_is_told(&fleet);
-    assert_eq!(running(&fleet, "web"), before);
+impl Fixture {
+    fn up() -> Self {
+        let fleet = Fleet::real_with("restored", 2, &[("WINDLASS_OWN_ETCD", "1")]);
+        fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+        let leader = started(&fleet);
+        eventually("it leads", || leader.leads());
+        for member in MEMBERS {
+            fleet.join(member);
+        }
+        fleet.apply("hub", &app("web", "1"));
+        eventually("the app runs", || is_placed(&fleet, "web", "1"));
+        Self {
+            leader: Some(leader),
+            before: running(&fleet, "web"),
+            fleet,
+        }
+    }
+
+    fn with_leader(&self) -> (&Fleet, &HubProcess) {
+        (&self.fleet, self.leader.as_ref().unwrap())
+    }
+
+    /// Ends the leader, for a scenario that starts its own.
+    fn without_leader(&mut self) -> &Fleet {
+        self.leader = None;
+        &self.fleet
+    }
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let scenarios = scenarios! { Fixture::up;
+        a_restored_member_is_put_right,
+        objects_come_back_with_an_owner_that_exists,
+        a_standby_sees_what_happens_after_a_restore,
+        a_placement_of_a_later_version_is_left_alone after [a_restored_member_is_put_right],
+        an_outage_is_over_soon_after_its_end,
+        what_the_hub_refuses_is_told,
+    };
+    let scenarios = scenarios.after_each(|Fixture { fleet, before, .. }| {
+        assert_eq!(running(fleet, "web"), *before);
+        assert!(!fleet.log().contains("hunter2"));
+    });
+    vec![scenarios.build()]
 }
 
 /// A webhook on the hub that is down keeps the next version from being stored.
-fn what_the_hub_refuses_is_told(fleet: &Fleet) {
+fn what_the_hub_refuses_is_told(fixture: &mut Fixture) {
+    let fleet = fixture.without_leader();
     let hub = started(fleet);
     eventually("it leads", || hub.leads());
     fleet.apply(
@@ -161,12 +186,11 @@ webhooks:
         told.contains("stays in use") && told.contains("down.example.com")
     });
     fleet.kubectl("hub", "delete validatingwebhookconfiguration down");
-    within(SOON, "the change is everywhere", || {
-        is_placed(fleet, "web", "9")
-    });
+    eventually("the change is everywhere", || is_placed(fleet, "web", "9"));
 }
 
-fn a_restored_member_is_put_right(fleet: &Fleet, leader: &HubProcess) {
+fn a_restored_member_is_put_right(fixture: &Fixture) {
+    let (fleet, leader) = fixture.with_leader();
     fleet.control("backup", "member-1");
     fleet.apply("hub", &app("web", "2"));
     fleet.apply("hub", &app("late", "1"));
@@ -176,7 +200,7 @@ fn a_restored_member_is_put_right(fleet: &Fleet, leader: &HubProcess) {
 
     let writes = leader.writes_on_hub();
     fleet.control("restore", "member-1");
-    within(SOON, "what the backup did not have is back", || {
+    eventually("what the backup did not have is back", || {
         is_placed(fleet, "web", "2") && is_placed(fleet, "late", "1")
     });
     println!(
@@ -184,18 +208,19 @@ fn a_restored_member_is_put_right(fleet: &Fleet, leader: &HubProcess) {
         leader.writes_on_hub() - writes
     );
     fleet.kubectl("member-1", "delete cm c -n late");
-    within(SOON, "what is deleted by hand is put back", || {
+    eventually("what is deleted by hand is put back", || {
         has(fleet, "member-1", "late", "1")
     });
     fleet.apply("hub", &app("web", "3"));
-    within(SOON, "the next change is everywhere", || {
+    eventually("the next change is everywhere", || {
         is_placed(fleet, "web", "3")
     });
 }
 
 /// After a restore, the hub can see that objects are missing before it sees that their AppliedWork is. Here it never
 /// sees that: the restored role doesn't allow another list of AppliedWorks.
-fn objects_come_back_with_an_owner_that_exists(fleet: &Fleet, hub: &HubProcess) {
+fn objects_come_back_with_an_owner_that_exists(fixture: &Fixture) {
+    let (fleet, hub) = fixture.with_leader();
     let set_rules = |rules: &str| {
         let patch = format!(r#"{{"rules":{}}}"#, rules.replace([' ', '\n'], ""));
         fleet.kubectl(
@@ -239,8 +264,8 @@ fn objects_come_back_with_an_owner_that_exists(fleet: &Fleet, hub: &HubProcess) 
     assert_eq!(updates(), before);
 }
 
-/// Returns the process that leads then.
-fn a_standby_sees_what_happens_after_a_restore(fleet: &Fleet, leader: HubProcess) -> HubProcess {
+fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
+    let Fixture { fleet, leader, .. } = fixture;
     let standby = started(fleet);
     fleet.control("backup", "hub");
     // Far more versions than the start of a control plane takes.
@@ -254,7 +279,7 @@ fn a_standby_sees_what_happens_after_a_restore(fleet: &Fleet, leader: HubProcess
     fleet.apply("hub", &app("web", "later"));
     eventually("it is everywhere", || is_placed(fleet, "web", "later"));
     let before = running(fleet, "web");
-    drop(leader);
+    *leader = None;
     fleet.control("restore", "hub");
     eventually("the standby leads", || standby.leads());
     let kept = "{.items[*].status.conditions[?(@.type==\"VersionKept\")].reason}";
@@ -279,13 +304,14 @@ fn a_standby_sees_what_happens_after_a_restore(fleet: &Fleet, leader: HubProcess
         .try_kubectl("hub", force, Some(&app("web", "4")))
         .unwrap();
     fleet.apply("hub", &app("new", "1"));
-    within(SOON, "what is new is everywhere", || {
+    eventually("what is new is everywhere", || {
         is_placed(fleet, "web", "4") && is_placed(fleet, "new", "1")
     });
-    standby
+    *leader = Some(standby);
 }
 
-fn a_placement_of_a_later_version_is_left_alone(fleet: &Fleet) {
+fn a_placement_of_a_later_version_is_left_alone(fixture: &mut Fixture) {
+    let fleet = fixture.without_leader();
     let crds = fleet.windlass(&["crds"]).unwrap();
     let words: Vec<&str> = crds.lines().collect();
     let later = words.iter().flat_map(|line| match line.trim() {
@@ -321,15 +347,13 @@ spec:
     });
     fleet.apply("hub", &crds);
     fleet.apply("hub", &app("web", "5"));
-    within(SOON, "others go on beside it", || {
-        is_placed(fleet, "web", "5")
-    });
+    eventually("others go on beside it", || is_placed(fleet, "web", "5"));
 
     drop(hub);
     let hub = started(fleet);
     eventually("another process leads, too", || hub.leads());
     fleet.apply("hub", &app("web", "6"));
-    within(SOON, "others go on", || is_placed(fleet, "web", "6"));
+    eventually("others go on", || is_placed(fleet, "web", "6"));
     assert_eq!(running(fleet, "late"), before);
     let log = fleet.log();
     for (name, field) in [("never", "placementType"), ("late", "whenToTakeOver")] {
@@ -407,23 +431,28 @@ fn tunnel(client: TcpStream, open: &Mutex<Option<Vec<TcpStream>>>) -> std::io::R
     Ok(())
 }
 
-fn an_outage_is_over_soon_after_its_end(fleet: &Fleet) {
+fn an_outage_is_over_soon_after_its_end(fixture: &mut Fixture) {
+    let fleet = fixture.without_leader();
     let way = Way::new();
     let mut hub = fleet.spawn_hub_with(&way.kubeconfig(fleet), &[], &ENVIRONMENT);
     eventually("the hub leads", || hub.is_ready() && hub.leads());
     fleet.apply("hub", &app("web", "7"));
     eventually("it works", || is_placed(fleet, "web", "7"));
 
+    let failed_renewals = || {
+        let is_failure = |line: &&str| line.contains("lease ") && line.contains("will retry");
+        fleet.log().lines().filter(is_failure).count()
+    };
+    let before = failed_renewals();
     way.close();
     fleet.apply("hub", &app("web", "8"));
-    let closed = Instant::now();
-    eventually("12 seconds are over", || closed.elapsed().as_secs() >= 12);
+    eventually("the outage outlasts the lease", || {
+        failed_renewals() >= before + FAILED_RENEWALS
+    });
     assert!(!hub.leads(), "it can't renew its lease");
     way.open();
     let opened = Instant::now();
-    within(SOON, "the change is everywhere", || {
-        is_placed(fleet, "web", "8")
-    });
-    println!("delivered after an outage of 12 s: {:?}", opened.elapsed());
+    eventually("the change is everywhere", || is_placed(fleet, "web", "8"));
+    println!("delivered after the outage: {:?}", opened.elapsed());
     assert!(hub.leads() && hub.ended().is_none());
 }

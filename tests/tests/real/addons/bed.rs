@@ -26,8 +26,7 @@ impl Bed {
         let (helm, web) = (Helm::new("addons"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));
-        let hub_env = &[("WINDLASS_RENDER_SECONDS", "3")];
-        start(&mut fleet, hub_env);
+        start(&mut fleet, &[]);
         for member in MEMBERS {
             fleet.join(member);
         }
@@ -35,9 +34,10 @@ impl Bed {
             fleet,
             helm,
             web,
-            hub_env,
+            hub_env: &[],
         };
         super::versions::publish(&bed, "1.0.0", "one");
+        super::versions::publish(&bed, "2.0.0", "next");
         super::demo::publish(&bed);
         super::trouble::publish(&bed);
         super::late::publish(&bed);

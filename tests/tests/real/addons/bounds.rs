@@ -3,7 +3,7 @@
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, addon};
+use super::bed::{Bed, addon};
 
 /// ConfigMaps that take so many KiB in all, and say which version they are of.
 const LARGE: &str = "

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use windlass_tests::charts::Helm;
 use windlass_tests::deaths::{Deaths, Mortal};
 
-use crate::bed::Bed;
-use crate::bounds::large;
+use super::bed::Bed;
+use super::bounds::large;
 
 /// The versions that the parts of one snapshot of a placement hold.
 fn mixed(bed: &Bed) -> Vec<String> {

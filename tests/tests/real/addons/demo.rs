@@ -2,7 +2,7 @@
 
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, MEMBERS, addon};
+use super::bed::{Bed, MEMBERS, addon};
 
 const CRD: &str = "
 apiVersion: apiextensions.k8s.io/v1

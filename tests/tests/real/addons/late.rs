@@ -3,7 +3,7 @@
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, MEMBERS, addon};
+use super::bed::{Bed, MEMBERS, addon};
 
 /// Its pods go to nodes that somebody has still to label.
 const TEMPLATE: &str = "

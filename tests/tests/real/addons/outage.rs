@@ -3,7 +3,7 @@
 use windlass_tests::charts::Reply;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, addon, of};
+use super::bed::{Bed, addon, of};
 
 fn runs(bed: &Bed, value: &str) -> bool {
     bed.is_everywhere("cm small -n steady", "{.data.value}", value)

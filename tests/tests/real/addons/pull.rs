@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::eventually;
 
-use crate::bed::Bed;
+use super::bed::Bed;
 
 const CLUSTER: &str = "
 apiVersion: cluster.kubernetes-fleet.io/v1beta1
@@ -48,7 +48,7 @@ pub fn an_agent_gets_it_too(bed: &Bed) {
     let agents = Agents::start(&bed.fleet);
     bed.apply(CLUSTER);
     eventually("the agent has joined", || {
-        let joined = crate::bed::of("Joined", "status");
+        let joined = super::bed::of("Joined", "status");
         bed.get("cluster agent", &joined) == "True"
     });
     bed.apply(&pulled("one"));

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, MEMBERS, addon};
+use super::bed::{Bed, MEMBERS, addon};
 
 const NAME: &str = "back";
 

@@ -3,7 +3,7 @@
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, addon, start_with};
+use super::bed::{Bed, addon, start_with};
 
 const PICKY: &str = "
 apiVersion: v1
@@ -24,11 +24,17 @@ pub fn publish(bed: &Bed) {
     }
 }
 
-pub fn endless_begins(bed: &Bed) {
+/// The Addon stays, so that the following scenarios run while the hub retries it.
+pub fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
+    bed.hub_env = &[("WINDLASS_RENDER_SECONDS", "3")];
+    bed.restart();
     bed.apply(&addon("endless", "endless", "1.0.0", ""));
+    eventually("the hub works on it", || {
+        bed.condition("endless", "Reconciling", "status") == "True"
+    });
 }
 
-pub fn endless_ends(bed: &mut Bed) {
+pub fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
     bed.says(
         "endless",
         "RenderTimeLimit",

@@ -3,7 +3,7 @@
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
-use crate::bed::{Bed, addon};
+use super::bed::{Bed, addon};
 
 const CONFIG: &str = "
 apiVersion: v1
@@ -55,7 +55,7 @@ pub fn policies_decide_about_newer_versions(bed: &Bed) {
     }
     let before = bed.trace("manual");
     publish(bed, "1.1.0", "two");
-    publish(bed, "2.0.0", "too far");
+    publish(bed, "3.0.0", "too far");
     bed.refresh();
     eventually("Automatic follows", || {
         bed.status("auto", "version") == "1.1.0" && runs(bed, "auto", "1.1.0 two")

@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use windlass_cluster::{ConnectOptions, Discovery, RequestCounter, clock, connect};
 use windlass_component::ControllerError;
 
-use crate::thing::{RECONCILER, controller};
+use super::thing::{RECONCILER, controller, reconciles};
 
 /// Where the cases live.
 pub const WORK: &str = "work";
@@ -331,6 +331,14 @@ impl Bed {
     /// Waits until a Thing is ready, and stays so for a moment: then it has taken its second look.
     pub async fn ready(&self, name: &str) -> Value {
         self.stands(name, "Ready/Ready").await
+    }
+
+    /// Waits until a Thing has been reconciled this many more times.
+    pub async fn reconciled_again(&self, name: &str, times: usize) {
+        let goal = reconciles(name) + times;
+        let what = format!("{name} is reconciled {times} more times");
+        self.until(&what, || async { reconciles(name) >= goal })
+            .await;
     }
 
     /// How a Thing has stood so far.

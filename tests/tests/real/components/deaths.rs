@@ -1,24 +1,22 @@
 //! An operator dies at any moment, and the next one goes on: nothing is orphaned, nothing is done twice.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kube::api::ListParams;
 use prometheus::Registry;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
-use tokio::task::JoinSet;
 
-use crate::bed::{At, Bed, a_client};
-use crate::thing::controller;
+use super::Case;
+use super::bed::{At, Bed, a_client};
+use super::thing::controller;
 
 /// Objects of the component: enough for a death among them.
 const MANY: usize = 150;
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(deaths_orphan_nothing(Arc::clone(bed)));
-    cases.spawn(what_could_not_be_made_is_known(Arc::clone(bed)));
+pub fn all() -> Vec<Case> {
+    cases![deaths_orphan_nothing, what_could_not_be_made_is_known,]
 }
 
 /// An operator that can be killed: its tasks end where they are.
@@ -79,11 +77,11 @@ async fn there(bed: &Bed, namespace: &str) -> (usize, bool) {
     (objects.len(), all_known)
 }
 
-async fn deaths_orphan_nothing(bed: Arc<Bed>) {
+async fn deaths_orphan_nothing(bed: &Bed) {
     let namespace = "deaths";
     bed.namespace(namespace).await;
     let spec = |copies: usize| thing(namespace).with(json!({"spec": {"copies": copies}}));
-    let (mut alive, mut cut) = (Mortal::of(&bed, namespace), 0);
+    let (mut alive, mut cut) = (Mortal::of(bed, namespace), 0);
     for (copies, limit) in [(MANY, MANY), (MANY / 3, MANY), (0, MANY / 3)] {
         if copies == 0 {
             bed.delete(&thing(namespace)).await;
@@ -91,36 +89,36 @@ async fn deaths_orphan_nothing(bed: Arc<Bed>) {
             bed.put(spec(copies)).await;
         }
         // It is killed when it has done a part of it.
-        let from = there(&bed, namespace).await.0;
+        let from = there(bed, namespace).await.0;
         let deadline = Instant::now() + Duration::from_secs(30);
         loop {
-            let now = there(&bed, namespace).await.0;
+            let now = there(bed, namespace).await.0;
             if now != from || Instant::now() > deadline {
                 break;
             }
         }
         alive.kill();
-        let (left, all_known) = there(&bed, namespace).await;
+        let (left, all_known) = there(bed, namespace).await;
         cut += usize::from(left != copies);
         assert!(
             all_known || left == 0,
             "{left} of {limit} objects, and not all of them are known"
         );
-        alive = Mortal::of(&bed, namespace);
+        alive = Mortal::of(bed, namespace);
         if copies == 0 {
             bed.gone(&thing(namespace)).await;
         } else {
             bed.stands_in(&thing(namespace), "Ready/Ready").await;
         }
-        assert_eq!(there(&bed, namespace).await.0, copies);
+        assert_eq!(there(bed, namespace).await.0, copies);
     }
     assert!(cut > 0, "no death came in the middle");
 }
 
-async fn what_could_not_be_made_is_known(bed: Arc<Bed>) {
+async fn what_could_not_be_made_is_known(bed: &Bed) {
     let namespace = "refusals";
     bed.namespace(namespace).await;
-    let first = Mortal::of(&bed, namespace);
+    let first = Mortal::of(bed, namespace);
     let at = |name: &str| At("v1", "ConfigMap", namespace.into(), name.into());
     let refused = at("refused").with(json!({"metadata": {"labels": {"a": "not a label"}}}));
     let spec = |second: Value| {
@@ -136,10 +134,10 @@ async fn what_could_not_be_made_is_known(bed: Arc<Bed>) {
         .collect();
     assert_eq!(phases, ["Ready", "ScheduledForApplication"]);
     first.kill();
-    let _second = Mortal::of(&bed, namespace);
+    let _second = Mortal::of(bed, namespace);
     bed.put(spec(at("refused").with(json!({})))).await;
     bed.stands_in(&thing(namespace), "Ready/Ready").await;
     bed.delete(&thing(namespace)).await;
     bed.gone(&thing(namespace)).await;
-    assert_eq!(there(&bed, namespace).await.0, 0);
+    assert_eq!(there(bed, namespace).await.0, 0);
 }

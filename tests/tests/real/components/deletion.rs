@@ -1,24 +1,24 @@
 //! Deleting a component.
 
-use std::sync::Arc;
-
 use serde_json::json;
-use tokio::task::JoinSet;
 
-use crate::bed::{At, Bed, WORK, config_map, crd, message, thing};
-use crate::thing::asked;
+use super::Case;
+use super::bed::{At, Bed, WORK, config_map, crd, message, thing};
+use super::thing::asked;
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(a_kind_in_use_blocks(Arc::clone(bed)));
-    cases.spawn(what_instances_have_made_blocks_nothing(Arc::clone(bed)));
-    cases.spawn(a_kind_that_stays_blocks_nothing(Arc::clone(bed)));
-    cases.spawn(a_kind_that_it_says_it_provides(Arc::clone(bed)));
-    cases.spawn(a_finalizer_of_others_blocks(Arc::clone(bed)));
-    cases.spawn(references_that_are_missing(Arc::clone(bed)));
-    cases.spawn(hooks_run_and_stop(Arc::clone(bed)));
-    cases.spawn(a_namespace_with_foreign_things_stays(Arc::clone(bed)));
-    cases.spawn(what_others_have_made_anew_is_let_go(Arc::clone(bed)));
-    cases.spawn(one_that_never_began(Arc::clone(bed)));
+pub fn all() -> Vec<Case> {
+    cases![
+        a_kind_in_use_blocks,
+        what_instances_have_made_blocks_nothing,
+        a_kind_that_stays_blocks_nothing,
+        a_kind_that_it_says_it_provides,
+        a_finalizer_of_others_blocks,
+        references_that_are_missing,
+        hooks_run_and_stop,
+        a_namespace_with_foreign_things_stays,
+        what_others_have_made_anew_is_let_go,
+        one_that_never_began,
+    ]
 }
 
 fn novel(group: &'static str, name: &str) -> At {
@@ -34,7 +34,7 @@ fn definition(group: &str) -> At {
     )
 }
 
-async fn a_kind_in_use_blocks(bed: Arc<Bed>) {
+async fn a_kind_in_use_blocks(bed: &Bed) {
     let objects = json!([
         crd("used.example.com", "novels", "Novel"),
         config_map("used").with(json!({}))
@@ -65,7 +65,7 @@ async fn a_kind_in_use_blocks(bed: Arc<Bed>) {
     );
 }
 
-async fn what_instances_have_made_blocks_nothing(bed: Arc<Bed>) {
+async fn what_instances_have_made_blocks_nothing(bed: &Bed) {
     let parent = novel("child.example.com/v1", "parent");
     let objects = json!([
         crd("child.example.com", "novels", "Novel"),
@@ -87,7 +87,7 @@ async fn what_instances_have_made_blocks_nothing(bed: Arc<Bed>) {
     );
 }
 
-async fn a_kind_that_stays_blocks_nothing(bed: Arc<Bed>) {
+async fn a_kind_that_stays_blocks_nothing(bed: &Bed) {
     let mut kind = crd("stays.example.com", "novels", "Novel");
     kind["metadata"]["annotations"] =
         json!({"things.parts.example.com/delete-policy": "orphan-on-delete"});
@@ -100,7 +100,7 @@ async fn a_kind_that_stays_blocks_nothing(bed: Arc<Bed>) {
     assert!(bed.get(&foreign).await.is_some());
 }
 
-async fn a_kind_that_it_says_it_provides(bed: Arc<Bed>) {
+async fn a_kind_that_it_says_it_provides(bed: &Bed) {
     bed.put(crd("parts.example.com", "tools", "Tool")).await;
     let tool = At("parts.example.com/v1", "Tool", WORK.into(), "hammer".into());
     bed.until("tools are served", || async {
@@ -121,7 +121,7 @@ async fn a_kind_that_it_says_it_provides(bed: Arc<Bed>) {
     bed.gone(&thing("provides")).await;
 }
 
-async fn a_finalizer_of_others_blocks(bed: Arc<Bed>) {
+async fn a_finalizer_of_others_blocks(bed: &Bed) {
     bed.thing(
         "foreign",
         json!({"objects": [config_map("foreign").with(json!({}))]}),
@@ -152,7 +152,7 @@ async fn a_finalizer_of_others_blocks(bed: Arc<Bed>) {
     assert_eq!(bed.get(&config_map("foreign")).await, None);
 }
 
-async fn references_that_are_missing(bed: Arc<Bed>) {
+async fn references_that_are_missing(bed: &Bed) {
     let (must, may) = (config_map("must"), config_map("may"));
     for at in [&must, &may] {
         bed.put(at.with(json!({"data": {"a": "1"}}))).await;
@@ -193,7 +193,7 @@ async fn references_that_are_missing(bed: Arc<Bed>) {
     assert_eq!(bed.get(&config_map("lacks-made")).await, None);
 }
 
-async fn hooks_run_and_stop(bed: Arc<Bed>) {
+async fn hooks_run_and_stop(bed: &Bed) {
     let spec =
         |stops: &str| json!({"objects": [config_map("ends").with(json!({}))], "stopsAt": stops});
     bed.thing("ends", spec("PreDelete")).await;
@@ -217,7 +217,7 @@ async fn hooks_run_and_stop(bed: Arc<Bed>) {
     assert_eq!(asked("ends").last().map(String::as_str), Some("PostDelete"));
 }
 
-async fn a_namespace_with_foreign_things_stays(bed: Arc<Bed>) {
+async fn a_namespace_with_foreign_things_stays(bed: &Bed) {
     let home = At("v1", "Namespace", String::new(), "home".into());
     let at = |name: &str| At("v1", "ConfigMap", "home".into(), name.into());
     bed.thing(
@@ -244,7 +244,7 @@ async fn a_namespace_with_foreign_things_stays(bed: Arc<Bed>) {
     bed.gone(&home).await;
 }
 
-async fn what_others_have_made_anew_is_let_go(bed: Arc<Bed>) {
+async fn what_others_have_made_anew_is_let_go(bed: &Bed) {
     let at = config_map("anew-theirs");
     bed.thing("lost", json!({"objects": [at.with(json!({}))]}))
         .await;
@@ -263,7 +263,7 @@ async fn what_others_have_made_anew_is_let_go(bed: Arc<Bed>) {
     }
 }
 
-async fn one_that_never_began(bed: Arc<Bed>) {
+async fn one_that_never_began(bed: &Bed) {
     // It has no finalizer yet, and so nothing to wait for.
     bed.thing("never", json!({"config": {"name": "nowhere", "key": "a"}}))
         .await;

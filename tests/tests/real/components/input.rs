@@ -1,26 +1,26 @@
 //! Bad input: a condition that says what to do, nothing lost, and no other component the worse for it.
 
-use std::sync::Arc;
-
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
-use crate::bed::{At, Bed, WORK, config_map, crd, message, part};
+use super::Case;
+use super::bed::{At, Bed, WORK, config_map, crd, message, part};
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(objects_that_mean_nothing(Arc::clone(bed)));
-    cases.spawn(a_kind_that_comes_later(Arc::clone(bed)));
-    cases.spawn(too_much(Arc::clone(bed)));
-    cases.spawn(a_spec_that_is_none(Arc::clone(bed)));
-    cases.spawn(code_that_panics(Arc::clone(bed)));
-    cases.spawn(what_the_server_refuses_quotes_no_secret(Arc::clone(bed)));
+pub fn all() -> Vec<Case> {
+    cases![
+        objects_that_mean_nothing,
+        a_kind_that_comes_later,
+        too_much,
+        a_spec_that_is_none,
+        code_that_panics,
+        what_the_server_refuses_quotes_no_secret,
+    ]
 }
 
 fn bare(kind: &str, metadata: &Value) -> Value {
     json!({"apiVersion": "v1", "kind": kind, "metadata": metadata})
 }
 
-async fn objects_that_mean_nothing(bed: Arc<Bed>) {
+async fn objects_that_mean_nothing(bed: &Bed) {
     let good = config_map("bad-good").with(json!({}));
     bed.thing("bad", json!({"objects": [good]})).await;
     bed.ready("bad").await;
@@ -110,7 +110,7 @@ async fn objects_that_mean_nothing(bed: Arc<Bed>) {
     assert_eq!(status["inventory"].as_array().unwrap().len(), 1);
 }
 
-async fn a_kind_that_comes_later(bed: Arc<Bed>) {
+async fn a_kind_that_comes_later(bed: &Bed) {
     let novel = At("late.example.com/v1", "Novel", WORK.into(), "a".into());
     bed.thing(
         "unknown",
@@ -124,7 +124,7 @@ async fn a_kind_that_comes_later(bed: Arc<Bed>) {
     bed.ready("unknown").await;
 }
 
-async fn too_much(bed: Arc<Bed>) {
+async fn too_much(bed: &Bed) {
     let many: Vec<Value> = (0..1001)
         .map(|n| json!({"name": format!("c{n}")}))
         .collect();
@@ -166,7 +166,7 @@ async fn too_much(bed: Arc<Bed>) {
     bed.ready("huge").await;
 }
 
-async fn a_spec_that_is_none(bed: Arc<Bed>) {
+async fn a_spec_that_is_none(bed: &Bed) {
     // Its schema lets it pass; the operator can't read it.
     bed.thing("unread", json!({"timeoutMs": "soon"})).await;
     bed.thing(
@@ -192,7 +192,7 @@ async fn a_spec_that_is_none(bed: Arc<Bed>) {
     bed.ready("unread").await;
 }
 
-async fn code_that_panics(bed: Arc<Bed>) {
+async fn code_that_panics(bed: &Bed) {
     // More of them than there are workers.
     for n in 0..10 {
         bed.thing(
@@ -213,7 +213,7 @@ async fn code_that_panics(bed: Arc<Bed>) {
     bed.ready("panics-0").await;
 }
 
-async fn what_the_server_refuses_quotes_no_secret(bed: Arc<Bed>) {
+async fn what_the_server_refuses_quotes_no_secret(bed: &Bed) {
     let secret = At("v1", "Secret", WORK.into(), "quoted".into());
     bed.put(secret.with(json!({"stringData": {"password": "s3cr3t with spaces"}})))
         .await;

@@ -1,7 +1,7 @@
 //! What controllers in this process log.
 
 use std::fmt::{Debug, Write};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, Once, PoisonError};
 
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
@@ -39,9 +39,11 @@ impl Subscriber for Keeper {
     fn exit(&self, _: &Id) {}
 }
 
-/// From now on all is kept, down to the finest.
-pub fn keep() {
-    tracing::subscriber::set_global_default(Keeper).unwrap();
+/// Records all levels from now on, and forgets what an earlier fixture logged.
+pub fn start() {
+    static SUBSCRIBE: Once = Once::new();
+    SUBSCRIBE.call_once(|| tracing::subscriber::set_global_default(Keeper).unwrap());
+    TEXT.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
 /// All of it.

@@ -1,28 +1,27 @@
 //! Policies: whose objects are taken over, when and how they are changed, what becomes of them.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
-use crate::bed::{At, Bed, WORK, config_map, message, thing};
+use super::Case;
+use super::bed::{At, Bed, WORK, config_map, message, thing};
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(adoption(Arc::clone(bed)));
-    cases.spawn(drift_is_put_right(Arc::clone(bed)));
-    cases.spawn(what_changes_with_the_component(Arc::clone(bed)));
-    cases.spawn(what_is_applied_once(Arc::clone(bed)));
-    cases.spawn(update(Arc::clone(bed)));
-    cases.spawn(recreate(Arc::clone(bed)));
-    cases.spawn(what_becomes_of_objects(Arc::clone(bed)));
-    cases.spawn(missing_namespaces(Arc::clone(bed)));
-    cases.spawn(the_reapply_interval(Arc::clone(bed)));
-    cases.spawn(a_reapply_in_every_reconcile(Arc::clone(bed)));
-    cases.spawn(what_can_not_be_replaced_is_reapplied(Arc::clone(bed)));
-    cases.spawn(what_the_cluster_keeps_there_stays(Arc::clone(bed)));
-    cases.spawn(a_claim_that_is_bound(Arc::clone(bed)));
-    cases.spawn(nobodys_object_is_not_taken_down(Arc::clone(bed)));
+pub fn all() -> Vec<Case> {
+    cases![
+        adoption,
+        drift_is_put_right,
+        what_changes_with_the_component,
+        what_is_applied_once,
+        update,
+        recreate,
+        what_becomes_of_objects,
+        missing_namespaces,
+        the_reapply_interval,
+        a_reapply_in_every_reconcile,
+        what_can_not_be_replaced_is_reapplied,
+        what_the_cluster_keeps_there_stays,
+        a_claim_that_is_bound,
+        nobodys_object_is_not_taken_down,
+    ]
 }
 
 const OWNER: &str = "/metadata/annotations/things.parts.example.com~1owner-id";
@@ -35,7 +34,7 @@ async fn owner(bed: &Bed, at: &At) -> String {
         .unwrap_or_default()
 }
 
-async fn adoption(bed: Arc<Bed>) {
+async fn adoption(bed: &Bed) {
     let at = |name: &str| config_map(name);
     let data = json!({"data": {"a": "user"}});
     // Another component's.
@@ -79,7 +78,7 @@ async fn adoption(bed: Arc<Bed>) {
                     "ours",
                     "{policy} {whose}"
                 );
-                assert_eq!(owner(&bed, &at(object)).await, format!("{WORK}/{name}"));
+                assert_eq!(owner(bed, &at(object)).await, format!("{WORK}/{name}"));
             }
             Some(words) => {
                 let status = bed.stands(&name, "Error/Error").await;
@@ -120,7 +119,7 @@ async fn adoption(bed: Arc<Bed>) {
     );
 }
 
-async fn drift_is_put_right(bed: Arc<Bed>) {
+async fn drift_is_put_right(bed: &Bed) {
     let at = config_map("drift");
     bed.thing(
         "drift",
@@ -152,7 +151,7 @@ async fn drift_is_put_right(bed: Arc<Bed>) {
     bed.ready("drift").await;
 }
 
-async fn what_changes_with_the_component(bed: Arc<Bed>) {
+async fn what_changes_with_the_component(bed: &Bed) {
     let (with, alone) = (config_map("with"), config_map("alone"));
     let objects = json!([
         with.treated(
@@ -194,7 +193,7 @@ async fn what_changes_with_the_component(bed: Arc<Bed>) {
     assert_eq!(bed.field(&alone, version).await, was_alone);
 }
 
-async fn what_is_applied_once(bed: Arc<Bed>) {
+async fn what_is_applied_once(bed: &Bed) {
     let at = config_map("once");
     let spec = |value: &str| {
         json!({"objects": [at.treated(&[("reconcile-policy", "once")], json!({"data": {"a": value}}))],
@@ -208,7 +207,7 @@ async fn what_is_applied_once(bed: Arc<Bed>) {
     assert_eq!(bed.field(&at, "/data/a").await, "theirs");
 }
 
-async fn update(bed: Arc<Bed>) {
+async fn update(bed: &Bed) {
     // policy, and what stays of a finalizer, a label and a value that others have set.
     for (policy, label, value) in [
         ("replace", Value::Null, Value::Null),
@@ -252,7 +251,7 @@ async fn update(bed: Arc<Bed>) {
     assert_eq!(bed.field(&service, "/spec/clusterIP").await, address);
 }
 
-async fn recreate(bed: Arc<Bed>) {
+async fn recreate(bed: &Bed) {
     let at = config_map("recreate");
     let spec = |value: &str| {
         json!({"objects": [at.treated(&[("update-policy", "recreate")], json!({"data": {"a": value}, "immutable": true, "metadata": {"annotations": {"note": "ours"}}}))],
@@ -271,7 +270,7 @@ async fn recreate(bed: Arc<Bed>) {
     bed.field_is(&at, note, json!("ours")).await;
     assert_eq!(bed.field(&at, "/metadata/uid").await, uid);
     // No interval is a reason to take it down.
-    tokio::time::sleep(Duration::from_millis(700)).await;
+    bed.reconciled_again("recreate", 6).await;
     assert_eq!(bed.field(&at, "/metadata/uid").await, uid);
     bed.thing("recreate", spec("2")).await;
     bed.field_is(&at, "/data/a", json!("2")).await;
@@ -279,7 +278,7 @@ async fn recreate(bed: Arc<Bed>) {
     bed.ready("recreate").await;
 }
 
-async fn what_becomes_of_objects(bed: Arc<Bed>) {
+async fn what_becomes_of_objects(bed: &Bed) {
     // policy: whether it stays when it is redundant, and when the component goes.
     let rows = [
         ("delete", false, false),
@@ -309,7 +308,7 @@ async fn what_becomes_of_objects(bed: Arc<Bed>) {
                 row.0
             );
             assert_eq!(
-                owner(&bed, &object).await,
+                owner(bed, &object).await,
                 "",
                 "{} {when} is nobody's",
                 row.0
@@ -323,7 +322,7 @@ async fn what_becomes_of_objects(bed: Arc<Bed>) {
     check("end", |row| row.2).await;
 }
 
-async fn missing_namespaces(bed: Arc<Bed>) {
+async fn missing_namespaces(bed: &Bed) {
     let namespace = |name: &str| At("v1", "Namespace", String::new(), name.into());
     let at = |name: &str| At("v1", "ConfigMap", name.into(), "a".into());
     bed.thing(
@@ -377,7 +376,7 @@ async fn missing_namespaces(bed: Arc<Bed>) {
 }
 
 /// The first server-side apply after a create changes the field managers, and with them the resourceVersion.
-async fn the_reapply_interval(bed: Arc<Bed>) {
+async fn the_reapply_interval(bed: &Bed) {
     const LONG_AGO: &str = "2020-01-01T00:00:00Z";
     let object = config_map("again").treated(
         &[("reapply-interval", "24h"), ("update-policy", "ssa-merge")],
@@ -401,11 +400,11 @@ async fn the_reapply_interval(bed: Arc<Bed>) {
     })
     .await;
     bed.ready("again").await;
-    was_processing_once(&bed, "again").await;
+    was_processing_once(bed, "again").await;
 }
 
 /// That happens whenever reconciles are further apart than the interval.
-async fn a_reapply_in_every_reconcile(bed: Arc<Bed>) {
+async fn a_reapply_in_every_reconcile(bed: &Bed) {
     let object = config_map("always").treated(
         &[("update-policy", "ssa-merge")],
         json!({"data": {"a": "1"}}),
@@ -416,7 +415,7 @@ async fn a_reapply_in_every_reconcile(bed: Arc<Bed>) {
     )
     .await;
     bed.ready("always").await;
-    was_processing_once(&bed, "always").await;
+    was_processing_once(bed, "always").await;
 }
 
 /// Deletes a Thing, and checks its history. That lags behind, and is complete once it shows the deletion.
@@ -435,7 +434,7 @@ async fn was_processing_once(bed: &Bed, name: &str) {
     assert_eq!(worked.count(), 1, "{name}: {history:?}");
 }
 
-async fn what_can_not_be_replaced_is_reapplied(bed: Arc<Bed>) {
+async fn what_can_not_be_replaced_is_reapplied(bed: &Bed) {
     let at = At("batch/v1", "Job", WORK.into(), "task".into());
     let spec = json!({"suspend": true, "template": {"spec": {"restartPolicy": "Never",
         "containers": [{"name": "a", "image": "a"}]}}});
@@ -464,7 +463,7 @@ async fn what_can_not_be_replaced_is_reapplied(bed: Arc<Bed>) {
 }
 
 /// A Deployment's controller keeps a revision in its annotations: taken off, it would be under way again.
-async fn what_the_cluster_keeps_there_stays(bed: Arc<Bed>) {
+async fn what_the_cluster_keeps_there_stays(bed: &Bed) {
     let at = At("apps/v1", "Deployment", WORK.into(), "served".into());
     let labels = json!({"app": "served"});
     let spec = json!({"replicas": 1, "selector": {"matchLabels": labels}, "template": {
@@ -492,7 +491,7 @@ async fn what_the_cluster_keeps_there_stays(bed: Arc<Bed>) {
 }
 
 /// Its volume's name is in its spec by now, and may not change any more.
-async fn a_claim_that_is_bound(bed: Arc<Bed>) {
+async fn a_claim_that_is_bound(bed: &Bed) {
     let volume = At("v1", "PersistentVolume", String::new(), "a-disk".to_owned());
     let size = json!({"storage": "1Gi"});
     bed.put(volume.with(
@@ -516,7 +515,7 @@ async fn a_claim_that_is_bound(bed: Arc<Bed>) {
 }
 
 /// Recreate makes room for our own.
-async fn nobodys_object_is_not_taken_down(bed: Arc<Bed>) {
+async fn nobodys_object_is_not_taken_down(bed: &Bed) {
     let at = config_map("immutable");
     bed.put(at.with(json!({"data": {"a": "theirs"}, "immutable": true})))
         .await;

@@ -6,12 +6,12 @@ use prometheus::Registry;
 use prometheus::proto::MetricFamily;
 use serde_json::{Value, json};
 
-use crate::bed::{At, Bed, WORK, a_client, thing};
-use crate::log;
-use crate::thing::{asked, controller};
+use super::bed::{At, Bed, WORK, a_client, thing};
+use super::log;
+use super::thing::{asked, controller, reconciles};
 
-/// At rest is who has written nothing for so long.
-const QUIET: Duration = Duration::from_secs(4);
+/// A controller is at rest if it writes nothing during this many reconciles of the Thing `varied`.
+const QUIET: usize = 14;
 
 /// Mutating requests so far. Events are news of what was written, and come a little later.
 fn writes(registry: &Registry) -> Vec<String> {
@@ -44,9 +44,9 @@ fn writes(registry: &Registry) -> Vec<String> {
 }
 
 async fn settled(registry: &Registry) -> Vec<String> {
-    let (mut seen, mut since) = (writes(registry), Instant::now());
+    let (mut seen, mut since) = (writes(registry), reconciles("varied"));
     let deadline = Instant::now() + Duration::from_secs(60);
-    while since.elapsed() < QUIET {
+    while reconciles("varied") < since + QUIET {
         assert!(
             Instant::now() < deadline,
             "it goes on writing: {:#?}",
@@ -55,7 +55,7 @@ async fn settled(registry: &Registry) -> Vec<String> {
         tokio::time::sleep(Duration::from_millis(100)).await;
         let now = writes(registry);
         if now != seen {
-            (seen, since) = (now, Instant::now());
+            (seen, since) = (now, reconciles("varied"));
         }
     }
     seen

@@ -1,27 +1,31 @@
 //! The rows of the table in `crates/component/src/state.rs`, each reached by an action of a user.
 
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::cell::Cell;
+use std::time::Instant;
 
 use serde_json::json;
-use tokio::task::JoinSet;
+use windlass_component::state::MISSING_AGAIN;
 
-use crate::bed::{At, Bed, WORK, condition, config_map, message, part, thing};
-use crate::thing::asked;
+use super::Case;
+use super::bed::{At, Bed, WORK, condition, config_map, message, part, thing};
+use super::thing::asked;
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(from_first_seen_to_ready(Arc::clone(bed)));
-    cases.spawn(what_is_missing_is_waited_for(Arc::clone(bed)));
-    cases.spawn(an_own_reference_is_waited_for(Arc::clone(bed)));
-    cases.spawn(another_digest_starts_anew(Arc::clone(bed)));
-    cases.spawn(a_timeout_and_its_end(Arc::clone(bed)));
-    cases.spawn(a_timeout_between_two_tries(Arc::clone(bed)));
-    cases.spawn(errors_of_a_generator(Arc::clone(bed)));
-    cases.spawn(a_suspended_one(Arc::clone(bed)));
-    cases.spawn(events_tell_of_transitions(Arc::clone(bed)));
+pub fn all() -> Vec<Case> {
+    cases![
+        from_first_seen_to_ready,
+        what_is_missing_is_waited_for,
+        a_watch_ends_the_wait_before_the_next_retry,
+        an_own_reference_is_waited_for,
+        another_digest_starts_anew,
+        a_timeout_and_its_end,
+        a_timeout_between_two_tries,
+        errors_of_a_generator,
+        a_suspended_one,
+        events_tell_of_transitions,
+    ]
 }
 
-async fn from_first_seen_to_ready(bed: Arc<Bed>) {
+async fn from_first_seen_to_ready(bed: &Bed) {
     let at = config_map("first");
     bed.thing(
         "first",
@@ -56,14 +60,20 @@ async fn from_first_seen_to_ready(bed: Arc<Bed>) {
     };
     bed.until("first is looked at once more", || async { looks() > 0 })
         .await;
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    // A Thing with a short interval shows that the controller has had many chances to reconcile.
+    bed.thing("ticks", json!({"requeueMs": 200, "timeoutMs": 60_000}))
+        .await;
+    bed.ready("ticks").await;
+    bed.reconciled_again("ticks", 10).await;
     let at_first = looks();
     assert!(at_first <= 2, "{:?}", asked("first"));
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    bed.reconciled_again("ticks", 10).await;
     assert_eq!(looks(), at_first, "{:?}", asked("first"));
+    bed.delete(&thing("ticks")).await;
+    bed.gone(&thing("ticks")).await;
 }
 
-async fn what_is_missing_is_waited_for(bed: Arc<Bed>) {
+async fn what_is_missing_is_waited_for(bed: &Bed) {
     let (config, secret) = (
         config_map("waits-config"),
         At("v1", "Secret", WORK.into(), "waits-secret".into()),
@@ -76,18 +86,8 @@ async fn what_is_missing_is_waited_for(bed: Arc<Bed>) {
         "secret": {"name": "waits-secret", "key": "password"}}),
     )
     .await;
-    // What is missing, and what makes it be there: the next thing is missed at once, not after ten seconds.
-    let says = |words: &'static str| {
-        let bed = Arc::clone(&bed);
-        async move {
-            bed.until(&format!("waits says: {words}"), || async {
-                message(&bed.field(&thing("waits"), "/status").await).contains(words)
-            })
-            .await;
-        }
-    };
+    let says = |words| says(bed, "waits", words);
     says("ConfigMap work/waits-config does not exist; create it").await;
-    let begin = Instant::now();
     bed.put(config.with(json!({"data": {"b": "1"}}))).await;
     says("ConfigMap work/waits-config has no key a; add it").await;
     bed.put(config.with(json!({"data": {"a": "one"}}))).await;
@@ -104,11 +104,6 @@ async fn what_is_missing_is_waited_for(bed: Arc<Bed>) {
     bed.put(secret.with(json!({"stringData": {"password": "s3cr3t-waits"}})))
         .await;
     bed.ready("waits").await;
-    assert!(
-        begin.elapsed() < Duration::from_secs(20),
-        "five waits took {:?}",
-        begin.elapsed()
-    );
     assert_eq!(bed.field(&config_map("waits-made"), "/data/a").await, "one");
     let expected = [
         "Pending/FirstSeen",
@@ -127,7 +122,39 @@ async fn what_is_missing_is_waited_for(bed: Arc<Bed>) {
     bed.ready("waits").await;
 }
 
-async fn an_own_reference_is_waited_for(bed: Arc<Bed>) {
+async fn says(bed: &Bed, name: &str, words: &str) {
+    bed.until(&format!("{name} says: {words}"), || async {
+        message(&bed.field(&thing(name), "/status").await).contains(words)
+    })
+    .await;
+}
+
+/// No retry comes sooner than [`MISSING_AGAIN`], so one round that is faster proves the watch. A slow round proves
+/// nothing on a busy machine, so another one follows.
+async fn a_watch_ends_the_wait_before_the_next_retry(bed: &Bed) {
+    for (kind, field, data) in [
+        ("ConfigMap", "config", "data"),
+        ("Secret", "secret", "stringData"),
+    ] {
+        let rounds = Cell::new(0);
+        bed.until(&format!("a {kind} wakes its Thing"), || async {
+            let name = format!("woken-{field}-{}", rounds.replace(rounds.get() + 1));
+            let at = At("v1", kind, WORK.into(), name.clone());
+            let begin = Instant::now();
+            bed.thing(&name, json!({field: {"name": name, "key": "a"}}))
+                .await;
+            says(bed, &name, "does not exist").await;
+            bed.put(at.with(json!({data: {"b": "1"}}))).await;
+            says(bed, &name, "has no key a").await;
+            bed.put(at.with(json!({data: {"a": "1"}}))).await;
+            bed.ready(&name).await;
+            begin.elapsed() < MISSING_AGAIN
+        })
+        .await;
+    }
+}
+
+async fn an_own_reference_is_waited_for(bed: &Bed) {
     let lease = At("coordination.k8s.io/v1", "Lease", WORK.into(), "own".into());
     let object = config_map("own-made").with(json!({"data": {"a": "$(holder)"}}));
     bed.thing("own", json!({"objects": [object], "holder": {"lease": ""}, "requeueMs": 300, "timeoutMs": 60_000})).await;
@@ -143,7 +170,7 @@ async fn an_own_reference_is_waited_for(bed: Arc<Bed>) {
     assert_eq!(status["revision"], 2);
 }
 
-async fn another_digest_starts_anew(bed: Arc<Bed>) {
+async fn another_digest_starts_anew(bed: &Bed) {
     let secret = At("v1", "Secret", WORK.into(), "anew-secret".into());
     bed.put(secret.with(json!({"stringData": {"password": "s3cr3t-1"}})))
         .await;
@@ -197,7 +224,7 @@ async fn another_digest_starts_anew(bed: Arc<Bed>) {
         .await;
 }
 
-async fn a_timeout_and_its_end(bed: Arc<Bed>) {
+async fn a_timeout_and_its_end(bed: &Bed) {
     let at = part("late");
     bed.unready_part("late").await;
     bed.thing(
@@ -239,7 +266,7 @@ async fn a_timeout_and_its_end(bed: Arc<Bed>) {
     bed.ready("late").await;
 }
 
-async fn a_timeout_between_two_tries(bed: Arc<Bed>) {
+async fn a_timeout_between_two_tries(bed: &Bed) {
     // The next try is in ten minutes; the timeout is told when it comes.
     bed.thing(
         "between",
@@ -252,7 +279,7 @@ async fn a_timeout_between_two_tries(bed: Arc<Bed>) {
     assert_eq!(condition(&status, "Stalled")["status"], "True");
 }
 
-async fn errors_of_a_generator(bed: Arc<Bed>) {
+async fn errors_of_a_generator(bed: &Bed) {
     bed.thing(
         "errs",
         json!({"fails": "lasting: the chart has no such value", "timeoutMs": 8000}),
@@ -297,7 +324,7 @@ async fn errors_of_a_generator(bed: Arc<Bed>) {
     bed.ready("hooked").await;
 }
 
-async fn a_suspended_one(bed: Arc<Bed>) {
+async fn a_suspended_one(bed: &Bed) {
     let objects = json!([config_map("still").with(json!({}))]);
     bed.thing(
         "still",
@@ -315,7 +342,7 @@ async fn a_suspended_one(bed: Arc<Bed>) {
     bed.ready("still").await;
 }
 
-async fn events_tell_of_transitions(bed: Arc<Bed>) {
+async fn events_tell_of_transitions(bed: &Bed) {
     let at = part("told");
     bed.unready_part("told").await;
     bed.thing(

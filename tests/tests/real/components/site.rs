@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::{Value, json};
 use windlass_tests::root;
 
-use crate::bed::{At, Bed, condition, message};
+use super::bed::{At, Bed, condition, message};
 
 struct Operator(Child);
 

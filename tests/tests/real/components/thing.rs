@@ -163,6 +163,17 @@ pub fn asked(name: &str) -> Vec<String> {
     all.unwrap_or_default()
 }
 
+/// How often a component has been reconciled, with its references loaded and its finalizer in place.
+pub fn reconciles(name: &str) -> usize {
+    let asked = asked(name);
+    asked.iter().filter(|what| *what == "PreReconcile").count()
+}
+
+/// Forgets the components of an earlier fixture, which had the same names.
+pub fn forget_asked() {
+    *ASKED.lock().unwrap_or_else(PoisonError::into_inner) = None;
+}
+
 fn objects(of: &Context<'_, Thing>) -> Result<Vec<Value>, Error> {
     let spec = &of.component.spec;
     let status = of.component.status.as_ref();

@@ -1,24 +1,22 @@
 //! The order in which objects come and go.
 
-use std::sync::Arc;
-
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
-use crate::bed::{At, Bed, WORK, config_map, crd, message, part, thing};
+use super::Case;
+use super::bed::{At, Bed, WORK, config_map, crd, message, part, thing};
 
-pub fn all(bed: &Arc<Bed>, cases: &mut JoinSet<()>) {
-    cases.spawn(a_wave_waits_for_the_one_before(Arc::clone(bed)));
-    cases.spawn(a_kind_and_an_instance_of_it(Arc::clone(bed)));
-    cases.spawn(what_others_mount_comes_first(Arc::clone(bed)));
-    cases.spawn(waves_of_deleting(Arc::clone(bed)));
-    cases.spawn(what_is_redundant_goes_last(Arc::clone(bed)));
-    cases.spawn(a_namespace_that_is_let_go_while_its_objects_stay(
-        Arc::clone(bed),
-    ));
+pub fn all() -> Vec<Case> {
+    cases![
+        a_wave_waits_for_the_one_before,
+        a_kind_and_an_instance_of_it,
+        what_others_mount_comes_first,
+        waves_of_deleting,
+        what_is_redundant_goes_last,
+        a_namespace_that_is_let_go_while_its_objects_stay,
+    ]
 }
 
-async fn a_wave_waits_for_the_one_before(bed: Arc<Bed>) {
+async fn a_wave_waits_for_the_one_before(bed: &Bed) {
     let (first, second, third) = (config_map("wave-1"), part("wave-2"), config_map("wave-3"));
     let in_wave = |at: &At, wave: &str| at.treated(&[("apply-order", wave)], json!({}));
     let objects = [
@@ -47,7 +45,7 @@ async fn a_wave_waits_for_the_one_before(bed: Arc<Bed>) {
     assert!(bed.get(&third).await.is_some());
 }
 
-async fn a_kind_and_an_instance_of_it(bed: Arc<Bed>) {
+async fn a_kind_and_an_instance_of_it(bed: &Bed) {
     let instance = At("new.example.com/v1", "Novel", WORK.into(), "novel".into());
     let kind = crd("new.example.com", "novels", "Novel");
     let objects = json!([instance.with(json!({})), kind]);
@@ -80,7 +78,7 @@ async fn a_kind_and_an_instance_of_it(bed: Arc<Bed>) {
     assert_eq!(bed.get(&name).await, None);
 }
 
-async fn what_others_mount_comes_first(bed: Arc<Bed>) {
+async fn what_others_mount_comes_first(bed: &Bed) {
     let names = ["Part", "Secret", "ConfigMap", "Role", "ServiceAccount"];
     let at = |kind: &'static str| {
         let version = match kind {
@@ -116,7 +114,7 @@ async fn what_others_mount_comes_first(bed: Arc<Bed>) {
     }
 }
 
-async fn waves_of_deleting(bed: Arc<Bed>) {
+async fn waves_of_deleting(bed: &Bed) {
     let (first, second) = (config_map("goes-1"), config_map("goes-2"));
     let held = json!({"metadata": {"finalizers": ["example.com/hold"]}});
     let objects = [
@@ -147,7 +145,7 @@ async fn waves_of_deleting(bed: Arc<Bed>) {
     );
 }
 
-async fn what_is_redundant_goes_last(bed: Arc<Bed>) {
+async fn what_is_redundant_goes_last(bed: &Bed) {
     let (old, new) = (config_map("old"), part("new"));
     bed.thing("moves", json!({"objects": [old.with(json!({}))]}))
         .await;
@@ -173,7 +171,7 @@ async fn what_is_redundant_goes_last(bed: Arc<Bed>) {
     assert_eq!(status["inventory"].as_array().unwrap().len(), 1);
 }
 
-async fn a_namespace_that_is_let_go_while_its_objects_stay(bed: Arc<Bed>) {
+async fn a_namespace_that_is_let_go_while_its_objects_stay(bed: &Bed) {
     let home = At("v1", "Namespace", String::new(), "let-go".into());
     let at = At("v1", "ConfigMap", "let-go".into(), "a".into());
     let orphan = home.treated(&[("delete-policy", "orphan")], json!({}));

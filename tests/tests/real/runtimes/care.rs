@@ -1,27 +1,34 @@
 //! What is put right, what is left alone, what ends with a Runtime, and what the operator may do.
 
 use serde_json::{Value, json};
-use windlass_tests::{HubProcess, eventually};
+use windlass_tests::{Group, HubProcess, eventually, scenarios};
 
-use crate::bed::{
+use super::bed::{
     APPLY_FAILED, AVAILABLE, Bed, CONTESTED, NAMESPACE, PLANE, READY, UNAVAILABLE, manifest,
 };
 
-#[test]
-fn what_a_runtime_needs_is_kept_as_it_should_be() {
-    let mut bed = Bed::up("runtimes-care", "600");
-    drift_is_put_right(&bed);
-    what_is_no_longer_asked_for_goes(&bed);
-    a_selector_that_can_not_be_changed(&bed);
-    what_a_policy_alters_is_told_of(&bed);
-    as_large_as_it_may_be(&bed);
-    at_rest_nothing_is_written(&mut bed);
-    an_api_server_that_is_away_is_no_trouble_of_a_runtime(&mut bed);
-    secrets_are_not_read(&bed);
-    news_that_can_not_be_told_hold_nothing_up(&bed);
-    the_account_has_no_more_rights_than_it_needs(&bed);
-    what_is_made_ends_with_it(&bed);
-    one_namespace_alone(&mut bed);
+pub(super) fn tests() -> Group {
+    scenarios! { || Bed::up("runtimes-care", "600");
+        drift_is_put_right,
+        what_is_no_longer_asked_for_goes,
+        a_selector_that_can_not_be_changed,
+        what_a_policy_alters_is_told_of,
+        as_large_as_it_may_be,
+        at_rest_nothing_is_written after [
+            drift_is_put_right,
+            what_is_no_longer_asked_for_goes,
+            a_selector_that_can_not_be_changed,
+            what_a_policy_alters_is_told_of,
+            as_large_as_it_may_be,
+        ],
+        an_api_server_that_is_away_is_no_trouble_of_a_runtime after [at_rest_nothing_is_written],
+        secrets_are_not_read,
+        news_that_can_not_be_told_hold_nothing_up,
+        the_account_has_no_more_rights_than_it_needs,
+        what_is_made_ends_with_it after [drift_is_put_right, what_is_no_longer_asked_for_goes],
+        one_namespace_alone,
+    }
+    .build()
 }
 
 /// A change of each kind, by a person, and where it shows.
@@ -270,16 +277,19 @@ fn at_rest_nothing_is_written(bed: &mut Bed) {
     assert_eq!(bed.settled(), before, "nobody asked for anything");
     bed.stop();
     bed.start();
+    let metrics = || bed.operator.as_ref().unwrap().http("/metrics").unwrap();
+    eventually("it has looked at all of them", || {
+        let looked = "windlass_runtime_reconcile_duration_seconds_count";
+        let metrics = metrics();
+        let looks = metrics.lines().find_map(|line| line.strip_prefix(looked));
+        looks.is_some_and(|looks| looks.trim().parse::<f64>().unwrap() >= 5.0)
+    });
     assert_eq!(
         bed.settled(),
         Vec::<String>::new(),
         "all is as it should be"
     );
-    let looked = "windlass_runtime_reconcile_duration_seconds_count";
-    let metrics = bed.operator.as_ref().unwrap().http("/metrics").unwrap();
-    let looks = metrics.lines().find_map(|line| line.strip_prefix(looked));
-    let looks: f64 = looks.unwrap().trim().parse().unwrap();
-    assert!(looks >= 5.0, "it has looked at all of them: {looks}");
+    let metrics = metrics();
     let ready = metrics
         .lines()
         .find(|line| line.starts_with("windlass_runtimes{state=\"ready\"}"));

@@ -1,30 +1,48 @@
 //! The operator dies at every write, and the next one goes on where it was.
 
 use serde_json::{Value, json};
-use windlass_tests::eventually;
+use windlass_tests::{Group, eventually, scenarios};
 
-use crate::bed::{AVAILABLE, Bed, NAMESPACE, PLANE, READY};
+use super::bed::{AVAILABLE, Bed, NAMESPACE, PLANE, READY};
 
-#[test]
-fn it_may_die_at_any_write() {
+pub(super) fn tests() -> Group {
+    scenarios! { without_an_operator;
+        it_may_die_at_any_write,
+        it_may_lose_the_answer_to_a_write,
+        the_next_operator_has_nothing_to_write after [
+            it_may_die_at_any_write,
+            it_may_lose_the_answer_to_a_write,
+        ],
+    }
+    .build()
+}
+
+fn without_an_operator() -> Bed {
     let mut bed = Bed::up("runtimes-deaths", "600");
     bed.stop();
-    let first = json!({"scheduling": {"nodeSelector": {"kubernetes.io/os": "linux"}}});
-    bed.apply("frail", &first);
-    let deaths = until_ready(&bed, "frail", "after:1");
+    bed
+}
+
+fn it_may_die_at_any_write(bed: &Bed) {
+    bed.apply("frail", &first());
+    let deaths = until_ready(bed, "frail", "after:1");
     // The write that makes it ready may be seen before the death that follows it.
     assert!(deaths >= 5, "as many as there are objects: {deaths}");
     bed.apply("frail", &changed());
-    let deaths = until_ready(&bed, "frail", "after:1");
+    let deaths = until_ready(bed, "frail", "after:1");
     assert!(deaths >= 2, "the Service and the Deployment: {deaths}");
-    is_as_asked(&bed, "frail");
+    is_as_asked(bed, "frail");
+}
 
-    bed.apply("deaf", &first);
-    until_ready(&bed, "deaf", "lost:1/2");
+fn it_may_lose_the_answer_to_a_write(bed: &Bed) {
+    bed.apply("deaf", &first());
+    until_ready(bed, "deaf", "lost:1/2");
     bed.apply("deaf", &changed());
-    until_ready(&bed, "deaf", "lost:1/2");
-    is_as_asked(&bed, "deaf");
+    until_ready(bed, "deaf", "lost:1/2");
+    is_as_asked(bed, "deaf");
+}
 
+fn the_next_operator_has_nothing_to_write(bed: &mut Bed) {
     bed.start();
     assert_eq!(
         bed.settled(),
@@ -34,6 +52,10 @@ fn it_may_die_at_any_write() {
     for name in ["frail", "deaf"] {
         bed.stands(name, READY, AVAILABLE);
     }
+}
+
+fn first() -> Value {
+    json!({"scheduling": {"nodeSelector": {"kubernetes.io/os": "linux"}}})
 }
 
 /// Another image, another service, and no word of nodes.

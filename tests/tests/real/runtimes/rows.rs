@@ -1,26 +1,30 @@
 //! Every row of the operator's table (`crates/operator/src/evaluate.rs`), reached for real.
 
 use serde_json::json;
-use windlass_tests::eventually;
+use windlass_tests::{Group, eventually, scenarios};
 
-use crate::bed::{
+use super::bed::{
     APPLY_FAILED, AT_ZERO, AVAILABLE, Bed, CHECK_FAILED, NAMESPACE, NO_PODS, NONE_ASKED_FOR,
     PENDING, PLANE, PROGRESSING, READY, SECRET_MISSING, TOO_LATE, UNAVAILABLE, crashing,
 };
 
-#[test]
-fn every_row_is_reached() {
-    let mut bed = Bed::up("runtimes-rows", "12");
-    a_runtime_becomes_ready(&bed);
-    a_missing_secret_is_named_and_made_up_for(&bed);
-    what_runs_goes_on_without_its_secret(&bed);
-    a_foreign_object_is_left_alone(&bed);
-    a_deployment_that_goes_is_waited_for(&bed);
-    to_zero_and_back(&bed);
-    in_the_middle_of_a_rollout_it_is_not_ready(&bed);
-    pods_that_find_no_node_are_too_late(&bed);
-    a_quota_that_allows_no_pods(&bed);
-    secrets_that_can_not_be_looked_up(&mut bed);
+pub(super) fn tests() -> Group {
+    scenarios! { || Bed::up("runtimes-rows", "12");
+        a_runtime_becomes_ready,
+        a_missing_secret_is_named_and_made_up_for,
+        what_runs_goes_on_without_its_secret after [a_missing_secret_is_named_and_made_up_for],
+        a_foreign_object_is_left_alone,
+        a_deployment_that_goes_is_waited_for after [a_foreign_object_is_left_alone],
+        to_zero_and_back after [a_runtime_becomes_ready],
+        in_the_middle_of_a_rollout_it_is_not_ready after [a_runtime_becomes_ready],
+        pods_that_find_no_node_are_too_late,
+        a_quota_that_allows_no_pods,
+        secrets_that_can_not_be_looked_up after [
+            a_runtime_becomes_ready,
+            a_missing_secret_is_named_and_made_up_for,
+        ],
+    }
+    .build()
 }
 
 /// Rows 10 to 12.
