@@ -36,11 +36,15 @@ const usage = `fleet: real control planes on 127.0.0.1, for tests and for the de
 Each program comes from the first of these sources that has it. Downloads and builds are cached.
 
   1. the directory in KUBEBUILDER_ASSETS; its kube-apiserver sets the version
-  2. a download with setup-envtest, whose archives have etcd, kube-apiserver and kubectl
-  3. a build from source
+  2. conda-forge, if micromamba is in PATH; it has all Kubernetes programs, but no recent etcd.
+     After a failure, it is skipped for a day
+  3. a download with setup-envtest, whose archives have etcd, kube-apiserver and kubectl.
+     If only etcd is missing after conda-forge, setup-envtest must be in PATH
+  4. a build from source
 
-WINDLASS_KUBERNETES_VERSION chooses the version, such as 1.34 or 1.34.4 (default ` + defaultKubernetes + `).
-WINDLASS_ENVTEST_INDEX sets the URL of setup-envtest's index; "off" turns downloads off.
+WINDLASS_KUBERNETES_VERSION chooses the version, such as 1.36 or 1.36.3 (default ` + defaultKubernetes + `).
+For a minor version, a download takes the newest release that its source has.
+WINDLASS_ENVTEST_INDEX sets the URL of setup-envtest's index; "off" skips setup-envtest.
 WINDLASS_CACHE sets the cache directory for programs (default: windlass in the user's cache directory).
 WINDLASS_OWN_ETCD=1 gives each control plane its own etcd.
 WINDLASS_FLAGS_KUBE_APISERVER adds flags to kube-apiserver. Use the same pattern for other programs.

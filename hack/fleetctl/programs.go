@@ -14,7 +14,11 @@ import (
 	"time"
 )
 
-const defaultKubernetes = "v1.36"
+// defaultKubernetes must be a version that conda-forge has, because a build takes much longer.
+const defaultKubernetes = "v1.34"
+
+// downloadLimit is the time after which a build would have been faster.
+const downloadLimit = 10 * time.Minute
 
 // patches has the release to build if only a minor version is chosen. For other minor versions, it is the first one.
 var patches = map[string]string{"v1.34": "4", "v1.35": "4", "v1.36": "3", "v1.37": "2"}
@@ -30,17 +34,17 @@ var (
 	release       = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 )
 
-// finder takes each program from the first source that has it: KUBEBUILDER_ASSETS, setup-envtest, a build.
+// finder takes each program from the first source that has it: KUBEBUILDER_ASSETS, conda-forge, setup-envtest, a build.
 type finder struct {
 	cache  string
 	assets string
-	index  string // the URL of envtest's index; empty for the default, "off" for no downloads
+	index  string // the URL of envtest's index; empty for the default, "off" to skip setup-envtest
 	arch   string
 	// kubernetes is a minor version, or a release.
 	kubernetes string
 	report     reporter
-	// triedDownload prevents a second attempt for the next program.
-	triedDownload bool
+	// triedConda and triedDownload prevent a second attempt for the next program.
+	triedConda, triedDownload bool
 }
 
 func newFinder(ctx context.Context) (*finder, error) {
@@ -55,7 +59,7 @@ func newFinder(ctx context.Context) (*finder, error) {
 		report:     reporter{out: os.Stderr, every: 20 * time.Second},
 	}
 	if !chosenVersion.MatchString(f.kubernetes) {
-		return nil, fmt.Errorf("%q is not a Kubernetes version; use one such as 1.36 or 1.36.3", chosen)
+		return nil, fmt.Errorf("%q is not a Kubernetes version; use one such as 1.34 or 1.34.3", chosen)
 	}
 	assets := os.Getenv("KUBEBUILDER_ASSETS")
 	if assets == "" {
@@ -79,11 +83,7 @@ func newFinder(ctx context.Context) (*finder, error) {
 
 // find returns the path of a program.
 func (f *finder) find(ctx context.Context, name string) (string, error) {
-	version := f.kubernetes
-	if !release.MatchString(version) {
-		version += "." + cmp.Or(patches[version], "0")
-	}
-	recipe, err := recipeOf(name, version)
+	recipe, err := recipeOf(name, f.releaseToBuild())
 	if err != nil {
 		return "", err
 	}
@@ -92,11 +92,16 @@ func (f *finder) find(ctx context.Context, name string) (string, error) {
 	if path := filepath.Join(f.assets, name); native && f.assets != "" && name != "helm" && exists(path) {
 		return path, nil
 	}
+	if native && slices.Contains(inConda, name) {
+		if bin := f.conda(ctx); bin != "" {
+			return filepath.Join(bin, name), nil
+		}
+	}
 	built := filepath.Join(f.cache, "programs", strings.Join([]string{name, recipe.version, runtime.Version(), f.arch}, "-"))
 	if native && slices.Contains(inEnvtest, name) {
-		downloaded := filepath.Join(f.cache, "envtest", f.kubernetes)
+		downloaded := f.envtestDir()
 		// An earlier build means that the download has failed before. Don't wait for it on every call.
-		if !exists(built) {
+		if !exists(built) && f.envtestIsWorthIt(ctx) {
 			f.download(ctx, downloaded)
 		}
 		if path := filepath.Join(downloaded, name); exists(path) {
@@ -109,6 +114,28 @@ func (f *finder) find(ctx context.Context, name string) (string, error) {
 			return recipe.build(ctx, filepath.Join(work, name), f.arch, &compiled)
 		})
 	})
+}
+
+func (f *finder) envtestDir() string { return filepath.Join(f.cache, "envtest", f.kubernetes) }
+
+// releaseToBuild turns a minor version into a release. The release must match a downloaded API server.
+func (f *finder) releaseToBuild() string {
+	if release.MatchString(f.kubernetes) {
+		return f.kubernetes
+	}
+	// setup-envtest unpacks an archive into a folder such as k8s/1.34.1-linux-amd64.
+	if archives, _ := os.ReadDir(filepath.Join(f.envtestDir(), "k8s")); len(archives) > 0 {
+		if found := release.FindString("v" + archives[0].Name()); found != "" {
+			return found
+		}
+	}
+	return f.kubernetes + "." + cmp.Or(patches[f.kubernetes], "0")
+}
+
+// envtestIsWorthIt is false if setup-envtest would have to be built only to get etcd.
+func (f *finder) envtestIsWorthIt(ctx context.Context) bool {
+	_, err := exec.LookPath("setup-envtest")
+	return err == nil || f.conda(ctx) == ""
 }
 
 // download has setup-envtest fetch and verify an archive. A failure is only reported, because a build follows.
@@ -135,8 +162,7 @@ func (f *finder) download(ctx context.Context, dir string) {
 }
 
 func (f *finder) runEnvtest(ctx context.Context, program, work string) error {
-	// After this time, a build would have been faster.
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, downloadLimit)
 	defer cancel()
 	args := []string{"use", strings.TrimPrefix(f.kubernetes, "v"), "--print=path", "--use-env=false", "--bin-dir=" + work}
 	if f.index != "" {

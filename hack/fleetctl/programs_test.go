@@ -127,6 +127,15 @@ func TestAnArchiveIsDownloadedOnce(t *testing.T) {
 	}
 }
 
+func TestABuildHasTheReleaseOfTheDownloadedServer(t *testing.T) {
+	isolate(t, "1.31", "")
+	serveIndex(t, false)
+	outcome(t, "kube-apiserver")
+	if got := outcome(t, "kube-scheduler"); !strings.Contains(got, "building kube-scheduler v1.31.7") {
+		t.Fatal(got)
+	}
+}
+
 func TestALongStepShowsProgressAndItsDuration(t *testing.T) {
 	printed, out := io.Pipe()
 	finish := make(chan error)
