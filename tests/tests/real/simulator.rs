@@ -1,81 +1,230 @@
-//! Simulated servers follow a real one: it answers the requests of `crates/sim/tests/requests` as `answers.json` says,
-//! which the tests of `crates/sim` hold the simulated ones to, and it has the kinds of `builtin.txt`.
+//! Simulated servers follow two recordings of a real one: the kinds in `crates/sim/src/builtin.txt`, and the answers in
+//! `crates/sim/tests/requests/answers.json`. This suite checks the recordings against a real server.
 //!
-//! For another version of Kubernetes, `WINDLASS_RECORD=FOLDER` writes both files anew. FOLDER has the Go modules
-//! `k8s.io/*`, for the numbers of protocol buffers.
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that can't go on fails"
-)]
+//! A server of the simulated version must match them exactly. A server of another version must have exactly the
+//! differences that are listed in `simulator/VERSION`.
+//!
+//! `WINDLASS_RECORD=1` writes these differences. On the simulated version, `WINDLASS_RECORD=FOLDER` writes the
+//! recordings instead. FOLDER has the Go modules `k8s.io/*`, for the field numbers of protocol buffers.
 
-#[path = "../../crates/sim/tests/requests/run.rs"]
+#[path = "../../../crates/sim/tests/requests/run.rs"]
 mod run;
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kube::Client;
 use kube::config::Kubeconfig;
 use serde_json::Value;
-use windlass_tests::{Fleet, builtin, root};
+use tokio::runtime::Runtime;
+use windlass_tests::{Fleet, Group, builtin, root, scenarios};
 
+const JSON: &str = "application/json";
 const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
-#[tokio::test]
-async fn a_real_server_is_as_simulated_ones_are() {
-    let fleet = tokio::task::spawn_blocking(|| Fleet::real("simulator", 1))
-        .await
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            a_real_server_has_the_recorded_kinds,
+            a_real_server_gives_the_recorded_answers,
+        }
+        .build(),
+    ]
+}
+
+/// A real API server.
+struct Server {
+    client: Client,
+    runtime: Runtime,
+    /// Its minor version, such as `1.34`.
+    version: String,
+    /// The version of simulated servers, and so of the recordings.
+    simulated: String,
+    /// The value of `WINDLASS_RECORD`.
+    record: Option<PathBuf>,
+    _fleet: Fleet,
+}
+
+fn set_up() -> Server {
+    let fleet = Fleet::real("simulator", 1);
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
         .unwrap();
     let kubeconfig = Kubeconfig::read_from(fleet.kubeconfig("member-1")).unwrap();
-    let config = kube::Config::from_custom_kubeconfig(kubeconfig, &Default::default())
-        .await
-        .unwrap();
-    let client = Client::try_from(config).unwrap();
-    let modules = std::env::var_os("WINDLASS_RECORD");
+    let client = runtime.block_on(async {
+        let config = kube::Config::from_custom_kubeconfig(kubeconfig, &Default::default()).await;
+        Client::try_from(config.unwrap()).unwrap()
+    });
+    Server {
+        version: runtime.block_on(minor_version(&client)),
+        simulated: runtime.block_on(async {
+            let server = windlass_sim::Server::new();
+            minor_version(&server.client()).await
+        }),
+        record: std::env::var_os("WINDLASS_RECORD").map(PathBuf::from),
+        client,
+        runtime,
+        _fleet: fleet,
+    }
+}
 
-    let discovery = [
-        get(&client, "/api", AGGREGATED).await,
-        get(&client, "/apis", AGGREGATED).await,
-    ];
-    let index = get(&client, "/openapi/v3", "application/json").await;
-    let mut documents = Vec::new();
+fn a_real_server_has_the_recorded_kinds(server: &Server) {
+    let discovery = ["/api", "/apis"].map(|path| server.get(path, AGGREGATED));
+    let index = server.get("/openapi/v3", JSON);
     let paths = index["paths"].as_object().unwrap().iter();
-    for (_, document) in paths.filter(|(path, _)| builtin::is_version(path)) {
-        let path = document["serverRelativeURL"].as_str().unwrap();
-        documents.push(get(&client, path, "application/json").await);
-    }
-    let mut protos = Vec::new();
-    if let Some(folder) = &modules {
-        find(Path::new(folder), &mut protos);
-    }
-    let text = builtin::text(&discovery, &documents, &protos);
-    let kinds = root().join("crates/sim/src/builtin.txt");
-
-    let folder = root().join("crates/sim/tests/requests");
-    let steps = run::steps(&std::fs::read_to_string(folder.join("requests.txt")).unwrap());
-    let answers = run::run(&client, &steps).await;
-    let answers: Vec<String> = answers.iter().map(Value::to_string).collect();
-    if modules.is_some() {
-        std::fs::write(&kinds, text).unwrap();
-        std::fs::write(folder.join("answers.json"), answers.join("\n") + "\n").unwrap();
+    let documents: Vec<Value> = paths
+        .filter(|(path, _)| builtin::is_version(path))
+        .map(|(_, document)| server.get(document["serverRelativeURL"].as_str().unwrap(), JSON))
+        .collect();
+    let recording = root().join("crates/sim/src/builtin.txt");
+    if server.writes_recordings() {
+        let mut protos = Vec::new();
+        if let Some(modules) = server.record.as_ref().filter(|folder| folder.is_dir()) {
+            find_protos(modules, &mut protos);
+        }
+        assert!(
+            !protos.is_empty(),
+            "WINDLASS_RECORD must be a folder with the Go modules k8s.io/*"
+        );
+        std::fs::write(recording, builtin::text(&discovery, &documents, &protos)).unwrap();
         return;
     }
-    let known = std::fs::read_to_string(&kinds).unwrap();
-    assert_eq!(
-        differences(
-            &builtin::without_numbers(&text),
-            &builtin::without_numbers(&known)
-        ),
-        [const { Vec::<&str>::new() }; 2],
-        "kinds"
-    );
-    let known = std::fs::read_to_string(folder.join("answers.json")).unwrap();
-    let known: Vec<&str> = known.lines().collect();
-    assert_eq!(answers.len(), known.len());
-    for (number, (answer, known)) in answers.iter().zip(known).enumerate() {
-        assert_eq!(answer, known, "answer {}", number + 1);
+    let found = builtin::text(&discovery, &documents, &[]);
+    let recorded = std::fs::read_to_string(recording).unwrap();
+    server.compare("kinds.txt", &kind_facts(&recorded), &kind_facts(&found));
+}
+
+fn a_real_server_gives_the_recorded_answers(server: &Server) {
+    let folder = root().join("crates/sim/tests/requests");
+    let steps = run::steps(&std::fs::read_to_string(folder.join("requests.txt")).unwrap());
+    let found = server.runtime.block_on(run::run(&server.client, &steps));
+    let recording = folder.join("answers.json");
+    if server.writes_recordings() {
+        let lines: Vec<String> = found.iter().map(Value::to_string).collect();
+        std::fs::write(recording, lines.join("\n") + "\n").unwrap();
+        return;
     }
+    let recorded: Vec<Value> = std::fs::read_to_string(recording)
+        .unwrap()
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect();
+    assert_eq!(
+        found.len(),
+        recorded.len(),
+        "the requests have changed; record their answers on Kubernetes {} first",
+        server.simulated
+    );
+    server.compare(
+        "answers.txt",
+        &answer_facts(&recorded),
+        &answer_facts(&found),
+    );
+}
+
+impl Server {
+    fn get(&self, path: &str, accept: &str) -> Value {
+        self.runtime.block_on(get(&self.client, path, accept))
+    }
+
+    fn writes_recordings(&self) -> bool {
+        self.record.is_some() && self.version == self.simulated
+    }
+
+    /// Checks that the server differs from a recording exactly as its version's file says, or writes that file.
+    fn compare(&self, file: &str, recorded: &Facts, found: &Facts) {
+        let (version, simulated) = (&self.version, &self.simulated);
+        let actual = differences(recorded, found);
+        if version == simulated {
+            assert!(
+                actual.is_empty(),
+                "the server lacks (-) or adds (+) these parts of the recording:\n{actual}"
+            );
+            return;
+        }
+        let name = format!("tests/tests/real/simulator/{version}/{file}");
+        let path = root().join(&name);
+        let header = format!(
+            "# What Kubernetes {version} lacks (-) or adds (+) compared with {simulated}. WINDLASS_RECORD=1 writes this file.\n"
+        );
+        let actual = header + &actual;
+        if self.record.is_some() {
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, actual).unwrap();
+            return;
+        }
+        let known = std::fs::read_to_string(path).unwrap_or_else(|error| {
+            panic!(
+                "the recordings are from Kubernetes {simulated}, and the differences of {version} are unknown \
+                 ({name}: {error}); set WINDLASS_KUBERNETES_VERSION={simulated}, or record them with WINDLASS_RECORD=1"
+            )
+        });
+        let [known, actual]: [Facts; 2] =
+            [known, actual].map(|text| text.lines().map(str::to_owned).collect());
+        assert!(
+            known == actual,
+            "{name} must lose (-) or gain (+) these lines; if that is right, run with WINDLASS_RECORD=1:\n{}",
+            differences(&known, &actual)
+        );
+    }
+}
+
+/// Lines that each have a meaning of their own, so that their order doesn't matter.
+type Facts = BTreeSet<String>;
+
+/// The lines of `builtin.txt`. The line of a field starts with the name of its type.
+fn kind_facts(text: &str) -> Facts {
+    let text = builtin::without_numbers(text);
+    let mut owner = "";
+    let facts = text.lines().map(|line| {
+        if line.starts_with(' ') {
+            return format!("type {owner}:{line}");
+        }
+        owner = line.split(' ').nth(1).unwrap_or_default();
+        line.to_owned()
+    });
+    facts.collect()
+}
+
+/// One line for each value, with the answer's line number in `answers.json` and the value's path.
+fn answer_facts(answers: &[Value]) -> Facts {
+    let mut facts = Facts::new();
+    for (index, answer) in answers.iter().enumerate() {
+        add_values(&format!("answer {:03} ", index + 1), answer, &mut facts);
+    }
+    facts
+}
+
+fn add_values(path: &str, value: &Value, facts: &mut Facts) {
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            for (key, value) in fields {
+                add_values(&format!("{path}.{key:?}"), value, facts);
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for (index, item) in items.iter().enumerate() {
+                add_values(&format!("{path}[{index}]"), item, facts);
+            }
+        }
+        _ => {
+            facts.insert(format!("{path} = {value}"));
+        }
+    }
+}
+
+/// The facts that only `old` has (-) and those that only `new` has (+), sorted.
+fn differences(old: &Facts, new: &Facts) -> String {
+    let sign = |fact| if old.contains(fact) { "- " } else { "+ " };
+    let changed = old.symmetric_difference(new);
+    changed.flat_map(|fact| [sign(fact), fact, "\n"]).collect()
+}
+
+async fn minor_version(client: &Client) -> String {
+    let version = get(client, "/version", JSON).await;
+    let minor = version["minor"].as_str().unwrap();
+    format!("1.{}", minor.trim_end_matches('+'))
 }
 
 async fn get(client: &Client, path: &str, accept: &str) -> Value {
@@ -86,23 +235,14 @@ async fn get(client: &Client, path: &str, accept: &str) -> Value {
     client.request(request).await.unwrap()
 }
 
-/// The files `generated.proto` below a folder.
-fn find(folder: &Path, protos: &mut Vec<String>) {
+/// Reads the files `generated.proto` below a folder.
+fn find_protos(folder: &Path, protos: &mut Vec<String>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            find(&path, protos);
+            find_protos(&path, protos);
         } else if path.ends_with("generated.proto") {
             protos.push(std::fs::read_to_string(path).unwrap());
         }
     }
-}
-
-/// Lines of the one that the other lacks, and the other way round.
-fn differences<'a>(found: &'a str, known: &'a str) -> [Vec<&'a str>; 2] {
-    let lacks = |one: &'a str, other: &str| {
-        let others: BTreeSet<&str> = other.lines().collect();
-        one.lines().filter(|line| !others.contains(line)).collect()
-    };
-    [lacks(found, known), lacks(known, found)]
 }
