@@ -1,0 +1,53 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: nightly-${{ github.ref }}
+
+jobs:
+  # It uses no cache, so it also proves that the tests work on a new machine.
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: rust:1.95-bookworm
+      # The tests run containers and a kubelet. Without --init, nothing reaps the processes of a fleet.
+      options: --privileged --cgroupns host --init
+      # containerd keeps its layers here, and they can't be on the container's own overlay.
+      volumes: [/tmp]
+    env:
+      # The checkout belongs to the runner's user, but the steps run as root.
+      GIT_CONFIG_COUNT: 1
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: "*"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: hack/fleetctl/go.mod
+          cache: false
+      # With micromamba in PATH, hack/fleet doesn't build Kubernetes.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: hack/install-tools
+      - run: hack/test --all
+
+  deny:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install
+      - run: hack/deny
