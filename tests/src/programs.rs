@@ -34,6 +34,37 @@ pub fn built(name: &str) -> PathBuf {
     located_by("hack/fleet", &["program", name])
 }
 
+/// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
+#[non_exhaustive]
+pub struct MutatingPolicies {
+    /// The API version. Kubernetes before 1.34 has none.
+    pub api_version: Option<&'static str>,
+    /// The variable for `hack/fleet` that enables it.
+    pub variable: (&'static str, &'static str),
+}
+
+/// See [`MutatingPolicies`].
+///
+/// # Panics
+/// If the server's version can't be read.
+#[must_use]
+pub fn mutating_policies() -> MutatingPolicies {
+    let version = run(built("kube-apiserver"), &["--version"], "").expect("it has a version");
+    let minor = version.split('.').nth(1).and_then(|text| text.parse().ok());
+    let (api_version, flags) = match minor.expect("the version has a minor number") {
+        0_u32..34 => (None, ""),
+        34..36 => (
+            Some("admissionregistration.k8s.io/v1beta1"),
+            "--feature-gates=MutatingAdmissionPolicy=true --runtime-config=admissionregistration.k8s.io/v1beta1=true",
+        ),
+        36.. => (Some("admissionregistration.k8s.io/v1"), ""),
+    };
+    MutatingPolicies {
+        api_version,
+        variable: ("WINDLASS_FLAGS_KUBE_APISERVER", flags),
+    }
+}
+
 /// A program from `PATH`, or else from the Debian package of the same name.
 #[must_use]
 pub fn packaged(name: &str) -> PathBuf {

@@ -155,7 +155,11 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = Fleet::up("admission", 0);
+    let fleet = Fleet::real_with(
+        "admission",
+        0,
+        &[windlass_tests::programs::mutating_policies().variable],
+    );
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
     eventually("the kinds are served", || {

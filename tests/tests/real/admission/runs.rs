@@ -1,6 +1,6 @@
 //! Update runs, their strategies and approval requests: what is taken and refused, and who approved.
 
-use windlass_tests::{Fleet, eventually, root};
+use windlass_tests::{Fleet, eventually, programs, root};
 
 use super::tables::OK;
 use super::{Batch, assert_no_faults};
@@ -297,9 +297,7 @@ pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     assert!(unnamed.contains("nobody has approved"), "{unnamed}");
     unrecorded(fleet, &approved, &says);
 
-    let version: serde_json::Value =
-        serde_json::from_str(&fleet.kubectl("hub", "get --raw /version")).unwrap();
-    if version["minor"].as_str().unwrap() < "36" {
+    let Some(api_version) = programs::mutating_policies().api_version else {
         // The suite `cli` checks that the hub reports this.
         assert!(
             fleet
@@ -307,8 +305,11 @@ pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
                 .is_err()
         );
         return;
+    };
+    for mut object in programs::kustomize(manifest("approvers")) {
+        object["apiVersion"] = api_version.into();
+        fleet.apply("hub", &object.to_string());
     }
-    fleet.kubectl("hub", &format!("apply -k {}", manifest("approvers")));
     new_request(fleet, "probe");
     eventually("approvers are recorded", || {
         let waits = format!("{{{}}}", conditions(&[("Approved", "False")]));

@@ -42,7 +42,8 @@ impl Bed {
     /// `deadline`: seconds after which a Deployment without progress has failed.
     pub fn up(suite: &str, deadline: &'static str) -> Self {
         let stages = format!("--config={}/tests/stages/crash-loop.yaml", root().display());
-        let fleet = Fleet::real_with(suite, 1, &[("WINDLASS_FLAGS_KWOK", &stages)]);
+        let policies = windlass_tests::programs::mutating_policies().variable;
+        let fleet = Fleet::real_with(suite, 1, &[("WINDLASS_FLAGS_KWOK", &stages), policies]);
         fleet.install_operator(PLANE);
         fleet.kubectl(PLANE, &format!("create namespace {NAMESPACE}"));
         let mut bed = Self {

@@ -198,7 +198,8 @@ fn a_selector_that_can_not_be_changed(bed: &Bed) {
 
 /// It would be altered each time: that is said once, and nothing more is written.
 fn what_a_policy_alters_is_told_of(bed: &Bed) {
-    let version = "admissionregistration.k8s.io/v1";
+    let version = windlass_tests::programs::mutating_policies().api_version;
+    let version = version.expect("Kubernetes 1.34 or later");
     let policy = json!({"apiVersion": version, "kind": "MutatingAdmissionPolicy", "metadata": {"name": "alters"},
         "spec": {"reinvocationPolicy": "Never",
             "matchConstraints": {"resourceRules": [{"apiGroups": ["apps"], "apiVersions": ["v1"],
