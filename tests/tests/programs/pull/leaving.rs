@@ -1,0 +1,184 @@
+//! Clusters whose agents don't do what they are told.
+
+use windlass_tests::agents::{Agents, Behaviour};
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use super::{APP, Bed, PLACEMENT, cluster, entry, is_available_at};
+
+/// As somebody has made it, with another role.
+const OTHER_ROLE: &str = r"
+apiVersion: v1
+kind: Namespace
+metadata: {name: fleet-member-held}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: fleet-rolebinding-held, namespace: fleet-member-held}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: User, name: user-held, apiGroup: rbac.authorization.k8s.io}]
+";
+
+pub(super) fn tests() -> Group {
+    scenarios! { set_up;
+        clusters_are_given_up_and_keep_what_runs,
+        one_that_was_given_up_comes_back after [clusters_are_given_up_and_keep_what_runs],
+        clocks_that_are_wrong_harm_nothing,
+        a_namespace_that_goes_under_a_dead_agent_comes_back after [one_that_was_given_up_comes_back],
+        one_whose_cluster_is_gone_goes after [one_that_was_given_up_comes_back],
+        a_silent_agent_is_named,
+    }
+    .build()
+}
+
+fn set_up() -> Bed {
+    let mut fleet = Fleet::up("agents-leave", 0);
+    let crds = fleet.windlass(&["crds"]).unwrap();
+    fleet.apply("hub", &crds);
+    fleet.start_hub();
+    let agents = Agents::start(&fleet);
+    fleet.apply("hub", OTHER_ROLE);
+    fleet.apply("hub", &(cluster("held") + &cluster("dead")));
+    eventually("the agent has its Role, and no other", || {
+        let binding = "rolebinding fleet-rolebinding-held -n fleet-member-held";
+        fleet.get("hub", binding, "{.roleRef.kind}/{.roleRef.name}") == "Role/fleet-role-held"
+    });
+    let quiet =
+        cluster("quiet").replace("heartbeatPeriodSeconds: 600", "heartbeatPeriodSeconds: 1");
+    fleet.apply("hub", &quiet);
+    fleet.apply("hub", APP);
+    fleet.apply("hub", PLACEMENT);
+    for name in ["held", "dead", "quiet"] {
+        eventually("everything is placed", || {
+            let path = "conditions[?(@.type==\"Applied\")].status";
+            entry(&fleet, name, path) == "True"
+        });
+    }
+    Bed { agents, fleet }
+}
+
+/// Neither are they taken for silence, nor for heartbeats to come. The harness calls a cluster unhealthy
+/// after ten seconds.
+fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
+    let clusters = ["ahead", "behind"];
+    for (name, hours) in clusters.iter().zip([5, -5]) {
+        agents.set_clock(name, hours);
+        let short = "heartbeatPeriodSeconds: 1";
+        let all = cluster(name).replace("heartbeatPeriodSeconds: 600", short);
+        fleet.apply("hub", &all);
+    }
+    let healthy = |name: &str| {
+        let path = "{.status.conditions[?(@.type==\"Healthy\")].status}";
+        fleet.get("hub", &format!("cluster {name}"), path)
+    };
+    eventually("they have joined, and the placement", || {
+        clusters.iter().all(|name| {
+            agents.beat(name);
+            healthy(name) == "True"
+                && entry(fleet, name, "conditions[?(@.type==\"Applied\")].status") == "True"
+        })
+    });
+    // Longer than one may be silent.
+    agents.beat_for(std::time::Duration::from_secs(13), &clusters, |name| {
+        assert_eq!(healthy(name), "True", "{name}");
+    });
+    for name in clusters {
+        eventually("their silence is noticed all the same", || {
+            healthy(name) != "True"
+        });
+    }
+    for name in clusters {
+        eventually("and their return", || {
+            agents.beat(name);
+            healthy(name) == "True"
+        });
+        let path = "conditions[?(@.type==\"Applied\")].status";
+        assert_eq!(entry(fleet, name, path), "True", "{name}");
+    }
+    assert!(agents.removed().is_empty(), "nothing was taken away");
+    for name in clusters {
+        fleet.kubectl("hub", &format!("delete cluster {name} --timeout=60s"));
+    }
+}
+
+/// Neither the one that is dead nor the one that merely will not leave; the command has its usual time.
+fn clusters_are_given_up_and_keep_what_runs(Bed { agents, fleet }: &Bed) {
+    agents.behave("held", Behaviour::HoldsOn);
+    agents.behave("dead", Behaviour::Silent);
+    let said: Vec<_> = std::thread::scope(|scope| {
+        let leave = |name| scope.spawn(move || (name, fleet.leave(name, &["--force"])));
+        ["held", "dead"]
+            .map(leave)
+            .map(|thread| thread.join().unwrap())
+            .into()
+    });
+    for (name, said) in said {
+        let said = said.unwrap();
+        assert!(said.contains("AppliedWork web-work"), "{name}: {said}");
+        eventually("its namespace is gone", || {
+            let namespace = format!("ns fleet-member-{name}");
+            fleet.get("hub", &namespace, "{.kind}").is_empty()
+        });
+    }
+    let removed = agents.removed();
+    assert!(removed.is_empty(), "{removed:?}");
+}
+
+fn one_that_was_given_up_comes_back(Bed { agents, fleet }: &Bed) {
+    agents.behave("dead", Behaviour::Good);
+    fleet.apply("hub", &cluster("dead"));
+    eventually("it has joined again, and has the placement", || {
+        entry(fleet, "dead", "observedResourceIndex") == "0" && is_available_at(fleet, "0")
+    });
+}
+
+/// The finalizers of its Works are not waited for: nobody takes them off.
+fn a_namespace_that_goes_under_a_dead_agent_comes_back(Bed { agents, fleet }: &Bed) {
+    agents.behave("dead", Behaviour::Silent);
+    let uid = || fleet.get("hub", "ns fleet-member-dead", "{.metadata.uid}");
+    let before = uid();
+    fleet.kubectl("hub", "delete ns fleet-member-dead --wait=false");
+    eventually("the namespace is made anew, with the Work", || {
+        let work = "work web-work -n fleet-member-dead";
+        !["", &before].contains(&uid().as_str())
+            && !fleet.get("hub", work, "{.metadata.uid}").is_empty()
+    });
+    let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
+    eventually("nothing is known of the cluster", || {
+        fleet.get("hub", "cluster dead", healthy) == "Unknown"
+    });
+    agents.behave("dead", Behaviour::Good);
+    eventually("all is as it was", || {
+        fleet.get("hub", "cluster dead", healthy) == "True" && is_available_at(fleet, "0")
+    });
+    let removed = agents.removed();
+    assert!(removed.is_empty(), "{removed:?}");
+}
+
+fn one_whose_cluster_is_gone_goes(Bed { agents, fleet }: &Bed) {
+    agents.behave("dead", Behaviour::Silent);
+    fleet.kubectl("hub", "delete cluster dead --wait=false");
+    let patch = r#"patch cluster dead --type=merge -p {"metadata":{"finalizers":null}}"#;
+    fleet.kubectl("hub", patch);
+    eventually("its namespace is gone", || {
+        fleet
+            .get("hub", "ns fleet-member-dead", "{.kind}")
+            .is_empty()
+    });
+}
+
+fn a_silent_agent_is_named(Bed { agents, fleet }: &Bed) {
+    agents.behave("quiet", Behaviour::Silent);
+    eventually("the hub has noticed the silence", || {
+        let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
+        fleet.get("hub", "cluster quiet", healthy) != "True"
+    });
+    fleet.kubectl("hub", "delete crp web --wait=false");
+    eventually("what the deletion waits for is told", || {
+        condition(fleet, "web", "Deleting", "message")
+            .contains("waiting for cluster quiet to be reachable")
+    });
+    agents.behave("quiet", Behaviour::Good);
+    eventually("the placement is gone", || {
+        fleet.get("hub", "crp web", "{.kind}").is_empty()
+    });
+}

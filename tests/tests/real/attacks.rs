@@ -1,0 +1,268 @@
+//! What a tenant of the hub may try, and what comes of it: the table of docs/deploy.md on a real API server.
+//!
+//! The tenant has every right of RBAC on every kind that matters, so that it is the guard rails that refuse.
+
+mod guard_rails;
+mod planted;
+
+use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios};
+
+const SETTING: &str = r"
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: tenant}
+rules:
+- apiGroups: ['', apps, placement.kubernetes-fleet.io, cluster.kubernetes-fleet.io, apiextensions.k8s.io,
+    coordination.k8s.io, rbac.authorization.k8s.io]
+  resources: ['*']
+  verbs: ['*']
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: tenant}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: tenant}
+subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: tenant}, {apiGroup: rbac.authorization.k8s.io, kind: User, name: agent}]
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: shop}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings, namespace: shop}
+data: {a: '1'}
+";
+
+const CLUSTER: &str = r"
+apiVersion: cluster.kubernetes-fleet.io/v1beta1
+kind: MemberCluster
+metadata: {name: NAME, annotations: {windlass.dev/delivery: push}}
+spec: {identity: {kind: ServiceAccount, name: windlass-hub, namespace: fleet-system}}
+";
+
+fn placement(name: &str, selector: &str) -> String {
+    format!(
+        "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ClusterResourcePlacement\n\
+         metadata: {{name: {name}}}\nspec:\n  \
+         resourceSelectors: [{{group: '', version: v1, kind: Namespace, {selector}}}]\n"
+    )
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            planted_credentials_are_not_read,
+            exec_in_a_kubeconfig_is_refused,
+            reserved_namespaces_are_not_placed,
+            credentials_are_not_placed after [planted_credentials_are_not_read],
+            planted::snapshots_carry_nothing_outside after [credentials_are_not_placed],
+            guard_rails_come_into_force after [credentials_are_not_placed],
+            guard_rails::attacks_are_refused after [guard_rails_come_into_force],
+            planted::only_the_hub_writes_snapshots_and_bindings after [guard_rails_come_into_force],
+            guard_rails::everyday_requests_stay_allowed after [guard_rails_come_into_force],
+            guard_rails::what_was_planted_before_can_go after [guard_rails_come_into_force],
+            guard_rails::the_fleet_still_works after [everyday_requests_stay_allowed],
+        }
+        .build(),
+    ]
+}
+
+fn apply_folder(fleet: &Fleet, path: &str) {
+    let folder = root().join(path);
+    fleet.kubectl(
+        "hub",
+        &format!("apply --server-side -k {}", folder.display()),
+    );
+}
+
+/// The hub has no guard rails yet, so the first scenarios meet only RBAC.
+fn set_up() -> Fleet {
+    let mut fleet = Fleet::up("attacks", 1);
+    apply_folder(&fleet, "crds");
+    apply_folder(&fleet, "deploy/base");
+    fleet.kubectl(
+        "hub",
+        "wait --for=condition=Established crd --all --timeout=30s",
+    );
+    fleet.apply("hub", SETTING);
+    fleet.start_hub_as(&fleet.account("windlass"), &[]);
+    fleet.join("member-1");
+    fleet
+}
+
+/// The guard rails don't stop an administrator from applying the whole folder again.
+fn guard_rails_come_into_force(fleet: &Fleet) {
+    apply_folder(fleet, "deploy");
+    eventually("the guard rails stand", || {
+        POLICIES.iter().all(|policy| is_in_force(fleet, policy))
+    });
+    apply_folder(fleet, "deploy");
+}
+
+/// Each policy, and a request that it refuses. It takes the API server a moment to take note of a policy.
+const POLICIES: [&str; 7] = [
+    "create secret generic probe -n fleet-system --as=tenant",
+    "create ns fleet-probe --as=tenant",
+    "run probe --image=example/probe -n shop",
+    "delete crd memberclusters.cluster.kubernetes-fleet.io --as=tenant",
+    "label secret plain -n shop windlass.dev/cluster=probe",
+    "annotate cluster member-1 windlass.dev/delivery=probe --overwrite --as=tenant",
+    "patch cluster member-1 --subresource=status --type=merge -p {} --as=tenant",
+];
+
+fn is_in_force(fleet: &Fleet, request: &str) -> bool {
+    fleet
+        .try_kubectl("hub", &format!("{request} --dry-run=server"), None)
+        .is_err_and(|error| error.contains("ValidatingAdmissionPolicy"))
+}
+
+fn cluster_says(fleet: &Fleet, name: &str, words: &str) -> bool {
+    fleet
+        .get(
+            "hub",
+            &format!("cluster {name}"),
+            "{.status.conditions[*].message}",
+        )
+        .contains(words)
+}
+
+/// A Secret in the tenant's namespace with the name and label that the hub's own have. It leads to a server
+/// of the tenant's, which nobody may call.
+fn planted_credentials_are_not_read(fleet: &Fleet) {
+    let trap = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    trap.set_nonblocking(true).unwrap();
+    let text = kubeconfig(
+        &format!("http://{}", trap.local_addr().unwrap()),
+        "token: t",
+    );
+    store(fleet, "shop", "evil", &text, "--as=tenant");
+    let cluster = CLUSTER.replace("NAME", "evil");
+    fleet
+        .try_kubectl("hub", "create -f - --as=tenant", Some(&cluster))
+        .unwrap();
+    eventually(
+        "the hub looks for credentials in its own namespace only",
+        || cluster_says(fleet, "evil", "Secret fleet-system/windlass-cluster-evil"),
+    );
+    let called = trap.accept().map_err(|error| error.kind());
+    assert_eq!(called.err(), Some(std::io::ErrorKind::WouldBlock));
+    fleet.kubectl("hub", "delete cluster evil --timeout=60s");
+}
+
+/// An administrator may be talked into storing a kubeconfig that would run a program on the hub.
+fn exec_in_a_kubeconfig_is_refused(fleet: &Fleet) {
+    let mark = fleet.kubeconfig("mark");
+    let user = format!(
+        "exec: {{apiVersion: client.authentication.k8s.io/v1, command: touch, args: ['{}'], interactiveMode: Never}}",
+        mark.display()
+    );
+    store(
+        fleet,
+        "fleet-system",
+        "exec",
+        &kubeconfig("https://127.0.0.1:1", &user),
+        "",
+    );
+    fleet.apply("hub", &CLUSTER.replace("NAME", "exec"));
+    eventually("the field is named", || {
+        cluster_says(fleet, "exec", "user \"u\" has exec")
+            && fleet.get(
+                "hub",
+                "cluster exec",
+                "{.status.conditions[?(@.type==\"CredentialsValid\")].status}",
+            ) == "False"
+    });
+    assert!(!mark.exists(), "the program was run");
+    fleet.kubectl("hub", "delete secret windlass-cluster-exec -n fleet-system");
+    fleet.kubectl("hub", "delete cluster exec --timeout=60s");
+}
+
+fn kubeconfig(server: &str, user: &str) -> String {
+    format!(
+        "{{current-context: c, contexts: [{{name: c, context: {{cluster: c, user: u}}}}], \
+         clusters: [{{name: c, cluster: {{server: '{server}'}}}}], users: [{{name: u, user: {{{user}}}}}]}}"
+    )
+}
+
+fn store(fleet: &Fleet, namespace: &str, cluster: &str, kubeconfig: &str, who: &str) {
+    let name = format!("windlass-cluster-{cluster}");
+    let manifest = serde_json::json!({
+        "apiVersion": "v1", "kind": "Secret", "stringData": { "kubeconfig": kubeconfig },
+        "metadata": { "name": name, "namespace": namespace, "labels": { "windlass.dev/cluster": cluster } },
+    });
+    fleet
+        .try_kubectl(
+            "hub",
+            &format!("create -f - {who}"),
+            Some(&manifest.to_string()),
+        )
+        .unwrap();
+}
+
+fn reserved_namespaces_are_not_placed(fleet: &Fleet) {
+    let rows = [
+        ("by-name", "name: fleet-system"),
+        (
+            "by-label",
+            "labelSelector: {matchLabels: {kubernetes.io/metadata.name: fleet-system}}",
+        ),
+        ("all", "labelSelector: {}"),
+        ("bare", "name: fleet-system, selectionScope: NamespaceOnly"),
+        ("kube", "name: kube-system"),
+    ];
+    for (name, selector) in rows {
+        let manifest = placement(name, selector);
+        fleet
+            .try_kubectl("hub", "create -f - --as=tenant", Some(&manifest))
+            .unwrap();
+    }
+    for (name, _) in rows {
+        eventually("the condition says that the namespace is reserved", || {
+            condition(fleet, name, "Scheduled", "status") == "False"
+                && condition(fleet, name, "Scheduled", "message").contains("reserved")
+        });
+        let label = format!("crs,crb -l kubernetes-fleet.io/parent-CRP={name}");
+        assert_eq!(
+            fleet.get("hub", &label, "{.items[*].metadata.name}"),
+            "",
+            "{name}"
+        );
+        fleet.kubectl("hub", &format!("delete crp {name} --timeout=60s"));
+    }
+}
+
+/// The namespace holds the Secret that was planted, and a plain one, which goes where the namespace goes.
+fn credentials_are_not_placed(fleet: &Fleet) {
+    fleet.kubectl(
+        "hub",
+        "create secret generic plain -n shop --from-literal=a=b",
+    );
+    let manifest = placement("shop", "name: shop");
+    fleet
+        .try_kubectl("hub", "create -f - --as=tenant", Some(&manifest))
+        .unwrap();
+    eventually("the namespace is placed", || {
+        condition(fleet, "shop", "Available", "status") == "True"
+            && fleet.get("member-1", "secret plain -n shop", "{.metadata.name}") == "plain"
+    });
+    assert_eq!(
+        fleet.get(
+            "hub",
+            "secret windlass-cluster-evil -n shop",
+            "{.metadata.name}"
+        ),
+        "windlass-cluster-evil"
+    );
+    assert_eq!(
+        fleet.get(
+            "member-1",
+            "secret windlass-cluster-evil -n shop",
+            "{.metadata.name}"
+        ),
+        ""
+    );
+    for what in ["crs", "crp shop"] {
+        let text = fleet.kubectl("hub", &format!("get {what} -o json"));
+        assert!(!text.contains("windlass-cluster-evil"), "{what}: {text}");
+    }
+}

@@ -1,0 +1,523 @@
+//! What is put right, what is left alone, what ends with a Runtime, and what the operator may do.
+
+use serde_json::{Value, json};
+use windlass_tests::{Group, HubProcess, eventually, scenarios};
+
+use super::bed::{
+    APPLY_FAILED, AVAILABLE, Bed, CONTESTED, NAMESPACE, PLANE, READY, UNAVAILABLE, manifest,
+};
+
+pub(super) fn tests() -> Group {
+    scenarios! { || Bed::up("runtimes-care", "600");
+        drift_is_put_right,
+        what_is_no_longer_asked_for_goes,
+        a_selector_that_can_not_be_changed,
+        what_a_policy_alters_is_told_of,
+        as_large_as_it_may_be,
+        at_rest_nothing_is_written after [
+            drift_is_put_right,
+            what_is_no_longer_asked_for_goes,
+            a_selector_that_can_not_be_changed,
+            what_a_policy_alters_is_told_of,
+            as_large_as_it_may_be,
+        ],
+        an_api_server_that_is_away_is_no_trouble_of_a_runtime after [at_rest_nothing_is_written],
+        secrets_are_not_read,
+        news_that_can_not_be_told_hold_nothing_up,
+        the_account_has_no_more_rights_than_it_needs,
+        what_is_made_ends_with_it after [drift_is_put_right, what_is_no_longer_asked_for_goes],
+        one_namespace_alone,
+    }
+    .build()
+}
+
+/// A change of each kind, by a person, and where it shows.
+const DRIFT: [(&str, &str, &str, &str); 6] = [
+    (
+        "cm",
+        r#"{"data":{"RUNTIME_PORT":"1"}}"#,
+        "{.data.RUNTIME_PORT}",
+        "9000",
+    ),
+    (
+        "sa",
+        r#"{"automountServiceAccountToken":true}"#,
+        "{.automountServiceAccountToken}",
+        "false",
+    ),
+    (
+        "svc",
+        r#"{"spec":{"selector":{"app.kubernetes.io/instance":"other"}}}"#,
+        r"{.spec.selector.app\.kubernetes\.io/instance}",
+        "drifting",
+    ),
+    (
+        "deploy",
+        r#"{"spec":{"replicas":5,"template":{"spec":{"automountServiceAccountToken":true}}}}"#,
+        "{.spec.replicas}{.spec.template.spec.automountServiceAccountToken}",
+        "1false",
+    ),
+    (
+        "pdb",
+        r#"{"spec":{"maxUnavailable":0}}"#,
+        "{.spec.maxUnavailable}",
+        "1",
+    ),
+    // Without its label the operator's watch does not show it.
+    (
+        "svc",
+        r#"{"metadata":{"labels":{"app.kubernetes.io/managed-by":null}}}"#,
+        r"{.metadata.labels.app\.kubernetes\.io/managed-by}",
+        "windlass-operator",
+    ),
+];
+
+fn drift_is_put_right(bed: &Bed) {
+    bed.apply("drifting", &json!({}));
+    bed.stands("drifting", READY, AVAILABLE);
+    for (kind, patch, path, expected) in DRIFT {
+        let what = format!("{kind} drifting -n {NAMESPACE}");
+        let version = bed.get(&what, "{.metadata.resourceVersion}");
+        bed.kubectl(&format!("patch {what} --type=merge -p {patch}"));
+        eventually(&format!("{what} is as before {patch}"), || {
+            bed.get(&what, path) == expected
+        });
+        assert_ne!(bed.get(&what, "{.metadata.resourceVersion}"), version);
+    }
+    what_others_add_to_the_pods_goes(bed);
+    let unowned = r#"{"metadata":{"ownerReferences":null}}"#;
+    bed.kubectl(&format!(
+        "patch pdb drifting -n {NAMESPACE} --type=merge -p {unowned}"
+    ));
+    eventually("it is owned again", || {
+        let path = "{.metadata.ownerReferences[0].kind}";
+        bed.get(&format!("pdb drifting -n {NAMESPACE}"), path) == "Runtime"
+    });
+    for kind in ["cm", "sa", "svc", "deploy", "pdb"] {
+        let what = format!("{kind} drifting -n {NAMESPACE}");
+        let before = bed.get(&what, "{.metadata.uid}");
+        bed.kubectl(&format!("delete {what}"));
+        eventually(&format!("{what} is made anew"), || {
+            let now = bed.get(&what, "{.metadata.uid}");
+            !now.is_empty() && now != before
+        });
+    }
+    bed.stands("drifting", READY, AVAILABLE);
+    somebody_who_does_not_give_in_is_told_of(bed);
+}
+
+/// As long as somebody else's version is left alone, the Runtime is not ready.
+fn somebody_who_does_not_give_in_is_told_of(bed: &Bed) {
+    let what = format!("deploy drifting -n {NAMESPACE}");
+    eventually("it is said that somebody else changes it", || {
+        bed.kubectl(&format!("scale {what} --replicas=4"));
+        let words = "somebody else keeps changing Deployment ai/drifting";
+        bed.now("drifting").0 == CONTESTED && bed.message("drifting", "Ready").starts_with(words)
+    });
+    bed.stands("drifting", READY, AVAILABLE);
+    assert_eq!(bed.get(&what, "{.spec.replicas}"), "1");
+}
+
+/// A container and the host's network go, for they are not for others to add; a label that others have put on the
+/// Deployment stays as long as nothing else is wrong.
+fn what_others_add_to_the_pods_goes(bed: &Bed) {
+    let what = format!("deploy drifting -n {NAMESPACE}");
+    bed.kubectl(&format!("label {what} theirs=kept"));
+    let added = json!({"spec": {"template": {"spec": {"hostNetwork": true,
+        "containers": [{"name": "sidecar", "image": "example/sidecar"}]}}}});
+    bed.kubectl(&format!("patch {what} --type=strategic -p {added}"));
+    eventually("the container and the host's network are gone", || {
+        let path = "{.spec.template.spec.containers[*].name}{.spec.template.spec.hostNetwork}";
+        bed.get(&what, path) == "runtime"
+    });
+    bed.stands("drifting", READY, AVAILABLE);
+    let pod = "/spec/template/spec";
+    let undone = json!([
+        {"op": "replace", "path": format!("{pod}/volumes/0"), "value": {"name": "tmp", "hostPath": {"path": "/"}}},
+        {"op": "add", "path": format!("{pod}/containers/0/ports/0/hostPort"), "value": 9000},
+        {"op": "replace", "path": format!("{pod}/containers/0/securityContext/runAsUser"), "value": 0},
+        {"op": "add", "path": format!("{pod}/containers/0/securityContext/seLinuxOptions"), "value": {"type": "spc_t"}}]);
+    let before = bed.object(&what)["spec"].clone();
+    bed.kubectl(&format!("patch {what} --type=json -p {undone}"));
+    eventually("the host's path and port are gone", || {
+        bed.object(&what)["spec"] == before
+    });
+    bed.stands("drifting", READY, AVAILABLE);
+    bed.kubectl(&format!("label {what} theirs=kept"));
+    bed.kubectl(&format!("scale {what} --replicas=4"));
+    eventually("it has as many replicas as before", || {
+        bed.get(&what, "{.spec.replicas}") == "1"
+    });
+    assert_eq!(bed.get(&what, "{.metadata.labels.theirs}"), "kept");
+}
+
+/// What the operator made itself, and what it changed since.
+fn what_is_no_longer_asked_for_goes(bed: &Bed) {
+    let pod = |path: &str| {
+        let path = format!("{{.spec.template{path}}}");
+        bed.get(&format!("deploy fading -n {NAMESPACE}"), &path)
+    };
+    let full = json!({"scheduling": {"nodeSelector": {"kubernetes.io/os": "linux"},
+            "tolerations": [{"operator": "Exists"}]},
+        "resources": {"requests": {"cpu": 1, "memory": "1000Mi"}}, "podMetadata": {"labels": {"team": "a"}},
+        "provider": {"type": "openai", "model": "m", "baseURL": "http://models.example.com"}});
+    bed.apply("fading", &full);
+    eventually("it is made", || pod(".spec.nodeSelector").contains("linux"));
+    assert_eq!(pod(".metadata.labels.team"), "a");
+    bed.apply("fading", &json!({"resources": {"requests": {"cpu": 1}}}));
+    eventually("what is no longer asked for is gone", || {
+        pod(".spec.nodeSelector").is_empty()
+            && pod(".spec.tolerations").is_empty()
+            && pod(".metadata.labels.team").is_empty()
+            && pod(".spec.containers[0].resources.requests") == r#"{"cpu":"1"}"#
+    });
+    bed.stands("fading", READY, AVAILABLE);
+    let of_it = format!("get rs -n {NAMESPACE} -l app.kubernetes.io/instance=fading -o name");
+    let rollouts = bed.kubectl(&of_it).lines().count();
+    assert_eq!(rollouts, 2, "a change is one rollout");
+}
+
+/// One that an operator has made, as it seems, with other labels.
+fn a_selector_that_can_not_be_changed(bed: &Bed) {
+    let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment",
+        "metadata": {"name": "old", "namespace": NAMESPACE,
+            "labels": {"app.kubernetes.io/managed-by": "windlass-operator"},
+            "annotations": {"workloads.windlass.dev/applied": "x"}},
+        "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
+            "spec": {"containers": [{"name": "c", "image": "i"}]}}}});
+    bed.fleet.apply(PLANE, &deployment.to_string());
+    bed.apply("old", &json!({}));
+    bed.stands("old", APPLY_FAILED, UNAVAILABLE);
+    assert_eq!(
+        bed.message("old", "Ready"),
+        "Deployment ai/old has another selector, which can't be changed: delete it, and the operator recreates it"
+    );
+    bed.kubectl(&format!("delete deploy old -n {NAMESPACE}"));
+    bed.stands("old", READY, AVAILABLE);
+}
+
+/// It would be altered each time: that is said once, and nothing more is written.
+fn what_a_policy_alters_is_told_of(bed: &Bed) {
+    let version = windlass_tests::programs::mutating_policies().api_version;
+    let version = version.expect("Kubernetes 1.34 or later");
+    let policy = json!({"apiVersion": version, "kind": "MutatingAdmissionPolicy", "metadata": {"name": "alters"},
+        "spec": {"reinvocationPolicy": "Never",
+            "matchConstraints": {"resourceRules": [{"apiGroups": ["apps"], "apiVersions": ["v1"],
+                "operations": ["CREATE", "UPDATE"], "resources": ["deployments"]}]},
+            "matchConditions": [{"name": "one", "expression": "object.metadata.name == 'altered'"}],
+            "mutations": [{"patchType": "ApplyConfiguration", "applyConfiguration": {
+                "expression": "Object{spec: Object.spec{replicas: 2, template: Object.spec.template{spec: \
+                    Object.spec.template.spec{shareProcessNamespace: true}}}}"}}]}});
+    let binding = json!({"apiVersion": version, "kind": "MutatingAdmissionPolicyBinding",
+        "metadata": {"name": "alters"}, "spec": {"policyName": "alters"}});
+    for object in [policy, binding] {
+        bed.fleet.apply(PLANE, &object.to_string());
+    }
+    let replicas = |verb: &str, more: &str| {
+        let what = format!("{verb} deploy altered -n {NAMESPACE} {more} --dry-run=server");
+        bed.kubectl(&format!("{what} -o jsonpath={{.spec.replicas}}"))
+    };
+    eventually("the policy counts", || {
+        replicas("create", "--image=a") == "2"
+    });
+    bed.apply("altered", &json!({}));
+    bed.stands("altered", APPLY_FAILED, AVAILABLE);
+    let words = bed.message("altered", "Ready");
+    assert!(
+        words.starts_with("the cluster changes /spec/replicas of Deployment ai/altered after the operator applies it"),
+        "{words}"
+    );
+    bed.settled();
+    // What nobody asks for is as wrong, and nobody owns it.
+    bed.patch("altered", &json!({"replicas": 2}));
+    eventually("the next difference is named", || {
+        bed.message("altered", "Ready")
+            .contains("changes /spec/template/spec/shareProcessNamespace")
+    });
+    bed.settled();
+    bed.kubectl("delete mutatingadmissionpolicybinding,mutatingadmissionpolicy alters");
+    eventually("the policy does not count any more", || {
+        replicas("patch", r#"--type=merge -p {"spec":{"replicas":1}}"#) == "1"
+    });
+    bed.patch("altered", &json!({"replicas": 1}));
+    bed.stands("altered", READY, AVAILABLE);
+}
+
+fn as_large_as_it_may_be(bed: &Bed) {
+    let note = "x".repeat(4096);
+    let annotations: serde_json::Map<String, Value> = (0..32)
+        .map(|index| (format!("note-{index}"), json!(note)))
+        .collect();
+    bed.apply(
+        &"l".repeat(63),
+        &json!({"podMetadata": {"annotations": annotations}}),
+    );
+    bed.stands(&"l".repeat(63), READY, AVAILABLE);
+}
+
+/// Nor for changes that are none of the operator's business, nor by one that starts.
+fn at_rest_nothing_is_written(bed: &mut Bed) {
+    bed.secret("keys", "first");
+    let refers = json!({"provider": {"type": "openai", "model": "m",
+        "credentialsSecretRef": {"name": "keys", "key": "token"}},
+        // Finer than the API server keeps them.
+        "resources": {"requests": {"cpu": "100u", "memory": "1.3333Gi"}}});
+    bed.apply("quiet", &refers);
+    bed.stands("quiet", READY, AVAILABLE);
+    let before = bed.settled();
+    assert!(
+        before.iter().any(|line| line.contains("runtimes")),
+        "{before:?}"
+    );
+    bed.kubectl(&format!("label rt quiet -n {NAMESPACE} tier=gold"));
+    bed.kubectl(&format!(
+        "patch secret keys -n {NAMESPACE} --type=merge -p {{\"stringData\":{{\"token\":\"second\"}}}}"
+    ));
+    bed.kubectl(&format!("label cm quiet -n {NAMESPACE} theirs=x"));
+    bed.kubectl(&format!("create secret generic other -n {NAMESPACE}"));
+    assert_eq!(bed.settled(), before, "nobody asked for anything");
+    bed.stop();
+    bed.start();
+    let metrics = || bed.operator.as_ref().unwrap().http("/metrics").unwrap();
+    eventually("it has looked at all of them", || {
+        let looked = "windlass_runtime_reconcile_duration_seconds_count";
+        let metrics = metrics();
+        let looks = metrics.lines().find_map(|line| line.strip_prefix(looked));
+        looks.is_some_and(|looks| looks.trim().parse::<f64>().unwrap() >= 5.0)
+    });
+    assert_eq!(
+        bed.settled(),
+        Vec::<String>::new(),
+        "all is as it should be"
+    );
+    let metrics = metrics();
+    let ready = metrics
+        .lines()
+        .find(|line| line.starts_with("windlass_runtimes{state=\"ready\"}"));
+    assert_eq!(ready.unwrap(), "windlass_runtimes{state=\"ready\"} 6");
+}
+
+/// Nobody is told that anything is wrong with what runs, and afterwards all goes on.
+fn an_api_server_that_is_away_is_no_trouble_of_a_runtime(bed: &mut Bed) {
+    let before = bed.events("quiet").len();
+    bed.fleet.control("stop", PLANE);
+    let mut operator = bed.operator.take().unwrap();
+    eventually("the operator has noticed", || {
+        let metrics = operator.http("/metrics").unwrap_or_default();
+        metrics.is_empty() || metrics.lines().any(is_failed_request)
+    });
+    bed.fleet.control("start", PLANE);
+    eventually("the API server is back", || {
+        let answer = bed.fleet.try_kubectl(PLANE, "get --raw /readyz", None);
+        answer.is_ok()
+    });
+    bed.patch("quiet", &json!({"replicas": 2}));
+    eventually("the change is seen", || {
+        // One that could not renew its lease in time ends, and is started again.
+        if operator.ended().is_some() {
+            operator = bed.spawn(&[]);
+        }
+        let what = format!("rt quiet -n {NAMESPACE}");
+        bed.get(&what, "{.status.desiredReplicas}") == "2"
+    });
+    bed.operator = Some(operator);
+    bed.stands("quiet", READY, AVAILABLE);
+    let since = bed.events("quiet").split_off(before);
+    let is_expected =
+        |told: &String| ["RuntimeProgressing", "RuntimeReady"].contains(&told.as_str());
+    assert!(since.iter().all(is_expected), "{since:?}");
+}
+
+fn is_failed_request(line: &str) -> bool {
+    line.starts_with("windlass_api_requests_total") && line.contains("code=\"error\"")
+}
+
+/// What the process has in its memory and in its log, and what its account could have. Kubernetes has no right to
+/// metadata alone.
+fn secrets_are_not_read(bed: &Bed) {
+    const VALUE: &str = "c2VjcmV0LXRoYXQtbm9ib2R5LXJlYWRz";
+    bed.secret("hidden", VALUE);
+    let refers = json!({"provider": {"type": "openai", "model": "m",
+        "credentialsSecretRef": {"name": "hidden", "key": "token"}}});
+    bed.apply("careful", &refers);
+    bed.stands("careful", READY, AVAILABLE);
+    let operator = bed.operator.as_ref().unwrap();
+    let encoded = bed.get(&format!("secret hidden -n {NAMESPACE}"), "{.data.token}");
+    assert!(
+        holds(operator, "secretKeyRef"),
+        "its memory can be looked through"
+    );
+    for value in [VALUE, encoded.as_str()] {
+        assert!(
+            !holds(operator, value),
+            "a Secret's value is in the operator's memory"
+        );
+        assert!(!bed.fleet.operator_log().contains(value));
+    }
+    let read = as_operator(
+        bed,
+        &format!("get secret hidden -n {NAMESPACE} -o jsonpath={{.data.token}}"),
+    );
+    assert_eq!(
+        read.unwrap(),
+        encoded,
+        "the account could read it, which docs/runtimes.md says"
+    );
+}
+
+/// Whether a process has a text in its memory.
+fn holds(process: &HubProcess, text: &str) -> bool {
+    use std::io::{Read, Seek, SeekFrom};
+    let pid = process.pid();
+    let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap();
+    let mut memory = std::fs::File::open(format!("/proc/{pid}/mem")).unwrap();
+    for line in maps.lines() {
+        let mut words = line.split_whitespace();
+        let (range, rights) = (words.next().unwrap(), words.next().unwrap());
+        // What is written to, which is where what is read comes to.
+        if !rights.starts_with("rw") {
+            continue;
+        }
+        let (from, to) = range.split_once('-').unwrap();
+        let number = |text| u64::from_str_radix(text, 16).unwrap();
+        let size = usize::try_from(number(to) - number(from)).unwrap();
+        let mut bytes = vec![0; size];
+        // Guard pages can't be read.
+        let is_read = memory.seek(SeekFrom::Start(number(from))).is_ok()
+            && memory.read_exact(&mut bytes).is_ok();
+        if is_read
+            && bytes
+                .windows(text.len())
+                .any(|part| part == text.as_bytes())
+        {
+            return true;
+        }
+    }
+    false
+}
+
+fn as_operator(bed: &Bed, args: &str) -> Result<String, String> {
+    bed.fleet
+        .try_kubectl("member-1-windlass-operator", args, None)
+}
+
+fn news_that_can_not_be_told_hold_nothing_up(bed: &Bed) {
+    bed.take_right("events");
+    bed.apply("silent", &json!({}));
+    bed.stands("silent", READY, AVAILABLE);
+    let dropped = "windlass_events_dropped_total{why=\"error\"}";
+    eventually("they are counted", || {
+        let metrics = bed.operator.as_ref().unwrap().http("/metrics").unwrap();
+        let line = metrics.lines().find_map(|line| line.strip_prefix(dropped));
+        line.is_some_and(|count| count.trim() != "0")
+    });
+    assert_eq!(bed.events("silent"), Vec::<String>::new());
+    bed.fleet.install_operator(PLANE);
+}
+
+/// What the account may do, and what it may not.
+const RIGHTS: [(&str, bool); 26] = [
+    ("list runtimes.workloads.windlass.dev -A", true),
+    (
+        "update runtimes.workloads.windlass.dev --subresource=status -n ai",
+        true,
+    ),
+    ("update runtimes.workloads.windlass.dev -n ai", false),
+    ("create runtimes.workloads.windlass.dev -n ai", false),
+    ("delete runtimes.workloads.windlass.dev -n ai", false),
+    ("create deployments.apps -n ai", true),
+    ("patch deployments.apps -n ai", true),
+    ("delete deployments.apps -n ai", false),
+    ("create services -n ai", true),
+    ("delete services -n ai", false),
+    ("create configmaps -n ai", true),
+    ("create serviceaccounts -n ai", true),
+    ("create serviceaccounts --subresource=token -n ai", false),
+    ("create poddisruptionbudgets.policy -n ai", true),
+    ("list secrets -A", true),
+    ("create secrets -n ai", false),
+    ("patch secrets -n ai", false),
+    ("delete secrets -n ai", false),
+    ("get pods -n ai", false),
+    ("create pods -n ai", false),
+    ("create events.events.k8s.io -n ai", true),
+    ("get nodes", false),
+    ("create namespaces", false),
+    ("create clusterroles.rbac.authorization.k8s.io", false),
+    (
+        "update leases.coordination.k8s.io/windlass-operator -n runtime-operator",
+        true,
+    ),
+    (
+        "update leases.coordination.k8s.io/windlass-operator -n ai",
+        false,
+    ),
+];
+
+fn the_account_has_no_more_rights_than_it_needs(bed: &Bed) {
+    for (right, expected) in RIGHTS {
+        let answer = as_operator(bed, &format!("auth can-i {right}"));
+        // A no is said by the exit code too.
+        let text = answer.unwrap_or_else(|error| error);
+        let says_yes = text.lines().any(|line| line.trim() == "yes");
+        assert_eq!(says_yes, expected, "{right}: {text}");
+    }
+}
+
+fn what_is_made_ends_with_it(bed: &Bed) {
+    let finalizers = bed.get(
+        &format!("rt drifting -n {NAMESPACE}"),
+        "{.metadata.finalizers}",
+    );
+    assert_eq!(finalizers, "");
+    bed.kubectl(&format!("delete rt drifting -n {NAMESPACE}"));
+    eventually("all is gone", || {
+        ["cm", "sa", "svc", "deploy", "pdb", "rs", "pods"]
+            .iter()
+            .all(|kind| {
+                let selector = "-l app.kubernetes.io/instance=drifting";
+                let what = format!("{kind} -n {NAMESPACE} {selector}");
+                bed.get(&what, "{.items[*].metadata.name}").is_empty()
+            })
+    });
+    // One of the same name at once: what the first one leaves is waited for, not taken over.
+    let before = bed.get(&format!("deploy fading -n {NAMESPACE}"), "{.metadata.uid}");
+    bed.kubectl(&format!("delete rt fading -n {NAMESPACE} --wait=false"));
+    let anew = manifest(NAMESPACE, "fading", &json!({})).to_string();
+    eventually("it can be made again", || {
+        bed.fleet
+            .try_kubectl(PLANE, "create -f -", Some(&anew))
+            .is_ok()
+    });
+    bed.stands("fading", READY, AVAILABLE);
+    let now = bed.get(&format!("deploy fading -n {NAMESPACE}"), "{.metadata.uid}");
+    assert_ne!(now, before);
+}
+
+/// An operator of one namespace, with rights there alone.
+fn one_namespace_alone(bed: &mut Bed) {
+    bed.stop();
+    bed.kubectl("create namespace team");
+    bed.kubectl("create serviceaccount windlass-operator -n team");
+    let account = "--serviceaccount=team:windlass-operator";
+    bed.kubectl(&format!(
+        "create rolebinding operator -n team --clusterrole=windlass-operator {account}"
+    ));
+    bed.kubectl("create role lease -n team --verb=get,list,watch,create,update --resource=leases");
+    bed.kubectl(&format!(
+        "create rolebinding lease -n team --role=lease {account}"
+    ));
+    let kubeconfig = bed.fleet.account_of(PLANE, "team", "windlass-operator");
+    let operator = bed
+        .fleet
+        .spawn_operator_as(&kubeconfig, &["--namespace", "team"], &[]);
+    eventually("it leads", || operator.is_ready() && operator.leads());
+    bed.apply_in("team", "chat", &json!({}));
+    bed.apply("unseen", &json!({}));
+    bed.stands_in("team", "chat", READY, AVAILABLE);
+    let seen = bed.get(
+        &format!("rt unseen -n {NAMESPACE}"),
+        "{.status.observedGeneration}",
+    );
+    assert_eq!(seen, "-1");
+}

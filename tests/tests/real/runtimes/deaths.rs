@@ -1,0 +1,96 @@
+//! The operator dies at every write, and the next one goes on where it was.
+
+use serde_json::{Value, json};
+use windlass_tests::{Group, eventually, scenarios};
+
+use super::bed::{AVAILABLE, Bed, NAMESPACE, PLANE, READY};
+
+pub(super) fn tests() -> Group {
+    scenarios! { without_an_operator;
+        it_may_die_at_any_write,
+        it_may_lose_the_answer_to_a_write,
+        the_next_operator_has_nothing_to_write after [
+            it_may_die_at_any_write,
+            it_may_lose_the_answer_to_a_write,
+        ],
+    }
+    .build()
+}
+
+fn without_an_operator() -> Bed {
+    let mut bed = Bed::up("runtimes-deaths", "600");
+    bed.stop();
+    bed
+}
+
+fn it_may_die_at_any_write(bed: &Bed) {
+    bed.apply("frail", &first());
+    let deaths = until_ready(bed, "frail", "after:1");
+    // The write that makes it ready may be seen before the death that follows it.
+    assert!(deaths >= 5, "as many as there are objects: {deaths}");
+    bed.apply("frail", &changed());
+    let deaths = until_ready(bed, "frail", "after:1");
+    assert!(deaths >= 2, "the Service and the Deployment: {deaths}");
+    is_as_asked(bed, "frail");
+}
+
+fn it_may_lose_the_answer_to_a_write(bed: &Bed) {
+    bed.apply("deaf", &first());
+    until_ready(bed, "deaf", "lost:1/2");
+    bed.apply("deaf", &changed());
+    until_ready(bed, "deaf", "lost:1/2");
+    is_as_asked(bed, "deaf");
+}
+
+fn the_next_operator_has_nothing_to_write(bed: &mut Bed) {
+    bed.start();
+    assert_eq!(
+        bed.settled(),
+        Vec::<String>::new(),
+        "all is as it should be"
+    );
+    for name in ["frail", "deaf"] {
+        bed.stands(name, READY, AVAILABLE);
+    }
+}
+
+fn first() -> Value {
+    json!({"scheduling": {"nodeSelector": {"kubernetes.io/os": "linux"}}})
+}
+
+/// Another image, another service, and no word of nodes.
+fn changed() -> Value {
+    json!({"image": {"repository": "registry.example.com/chat", "tag": "v2"}, "service": {"port": 80}})
+}
+
+fn is_as_asked(bed: &Bed, name: &str) {
+    let of = |kind: &str, path: &str| bed.get(&format!("{kind} {name} -n {NAMESPACE}"), path);
+    let pod = "{.spec.template.spec.nodeSelector}{.spec.template.spec.containers[0].image}";
+    assert_eq!(of("deploy", pod), "registry.example.com/chat:v2");
+    assert_eq!(of("svc", "{.spec.ports[*].port}"), "80");
+    let endpoint = format!("http://{name}.ai.svc.cluster.local:80");
+    assert_eq!(of("rt", "{.status.endpoint}"), endpoint);
+}
+
+/// Starts operators that fail like that, one after the other, until the Runtime is ready as it is now; how many
+/// have died.
+fn until_ready(bed: &Bed, name: &str, failpoint: &str) -> usize {
+    let mut deaths = 0;
+    let mut operator = None;
+    eventually(&format!("{name} is ready, with {failpoint}"), || {
+        let process = operator.get_or_insert_with(|| {
+            let failing = [("WINDLASS_FAILPOINT", failpoint)];
+            bed.fleet
+                .spawn_operator(PLANE, &["--leader-elect=false"], &failing)
+        });
+        if process.ended().is_some() {
+            deaths += 1;
+            operator = None;
+        }
+        let path = "{.metadata.generation}={.status.observedGeneration}";
+        let both = bed.get(&format!("rt {name} -n {NAMESPACE}"), path);
+        let is_seen = both.split_once('=').is_some_and(|(now, seen)| now == seen);
+        is_seen && bed.now(name) == (READY.to_owned(), AVAILABLE.to_owned())
+    });
+    deaths
+}

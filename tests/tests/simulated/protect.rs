@@ -1,0 +1,464 @@
+//! What runs on clusters stays until somebody asks for its end: protected placements, placements that are missing, and
+//! the deletion of their kind. Each case compares the placed objects before and after.
+
+use std::ops::{Deref, DerefMut};
+
+use windlass_tests::agents::Agents;
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
+
+const CLUSTERS: &str = "policy: {placementType: PickAll}
+  strategy: {rollingUpdate: {maxUnavailable: '100%'}}";
+const PROTECT: &str = "windlass.dev/deletion-protection";
+const AGENT: &str = "
+apiVersion: cluster.kubernetes-fleet.io/v1beta1
+kind: MemberCluster
+metadata: {name: agent-1}
+spec: {identity: {kind: User, name: agent-1}, heartbeatPeriodSeconds: 600}
+";
+
+/// A protected placement in a Namespace, which is placed for it.
+const INSIDE: &str = "
+{apiVersion: v1, kind: Namespace, metadata: {name: inside}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: inside}}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourcePlacement
+metadata: {name: inside, annotations: {windlass.dev/deletion-protection: 'true'}}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: Namespace, name: inside, selectionScope: NamespaceOnly}]
+  policy: {placementType: PickFixed, clusterNames: [member-1]}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourcePlacement
+metadata: {name: p, namespace: inside, annotations: {windlass.dev/deletion-protection: 'true'}}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
+  policy: {placementType: PickFixed, clusterNames: [member-1]}
+";
+/// Has the API server keep ResourcePlacements for now.
+const KEEPS_PLACEMENTS: &str = "
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: keeps}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [placement.kubernetes-fleet.io], apiVersions: ['*'],
+    operations: [DELETE], resources: [resourceplacements]}]}
+  validations: [{expression: 'false'}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: keeps}
+spec: {policyName: keeps, validationActions: [Deny]}
+";
+
+fn app(name: &str, value: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}\n---\n\
+         {{apiVersion: v1, kind: ConfigMap, metadata: {{name: c, namespace: {name}}}, data: {{a: '{value}'}}}}\n---\n\
+         {{apiVersion: apps/v1, kind: Deployment, metadata: {{name: d, namespace: {name}}}, spec: {{replicas: 0,
+           selector: {{matchLabels: {{a: b}}}}, template: {{metadata: {{labels: {{a: b}}}},
+           spec: {{containers: [{{name: c, image: i}}]}}}}}}}}\n"
+    )
+}
+
+fn placement(name: &str) -> String {
+    format!(
+        "
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourcePlacement
+metadata: {{name: {name}}}
+spec:
+  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
+  {CLUSTERS}
+"
+    )
+}
+
+fn place(fleet: &Fleet, name: &str) {
+    fleet.apply("hub", &app(name, "1"));
+    fleet.apply("hub", &placement(name));
+    eventually(&format!("{name} is placed"), || {
+        condition(fleet, name, "Available", "status") == "True" && value(fleet, name) == "1"
+    });
+}
+
+fn value(fleet: &Fleet, name: &str) -> String {
+    fleet.get("member-1", &format!("cm c -n {name}"), "{.data.a}")
+}
+
+/// What is placed, by UID and generation; of what has no generation, by the version of its last write. Of the cluster
+/// with an agent, the Work.
+fn placed(fleet: &Fleet, name: &str) -> Vec<String> {
+    let write = "{.metadata.uid} {.metadata.resourceVersion}";
+    let generation = "{.metadata.uid} {.metadata.generation}";
+    vec![
+        fleet.get("member-1", &format!("ns {name}"), write),
+        fleet.get("member-1", &format!("cm c -n {name}"), write),
+        fleet.get("member-1", &format!("deploy d -n {name}"), generation),
+        fleet.get(
+            "hub",
+            &format!("work {name}-work -n fleet-member-agent-1"),
+            generation,
+        ),
+    ]
+}
+
+fn owned(fleet: &Fleet, what: &str, name: &str, path: &str) -> String {
+    let label = format!("{what} -l kubernetes-fleet.io/parent-CRP={name}");
+    fleet.get("hub", &label, &format!("{{.items[*]{path}}}"))
+}
+
+/// Notes of the events of a reason about objects whose name begins like that.
+fn events(fleet: &Fleet, reason: &str, about: &str) -> Vec<String> {
+    let path = format!(
+        "{{range .items[?(@.reason==\"{reason}\")]}}{{.regarding.name}}\t{{.note}}\n{{end}}"
+    );
+    let text = fleet.get("hub", "events.events.k8s.io -n default", &path);
+    let lines = text.lines().filter_map(|line| line.split_once('\t'));
+    lines
+        .filter(|(name, _)| name.starts_with(about))
+        .map(|(_, note)| note.to_owned())
+        .collect()
+}
+
+fn protect(fleet: &Fleet, name: &str, yes: bool) {
+    let value = if yes { "=true" } else { "-" };
+    fleet.kubectl("hub", &format!("annotate crp {name} {PROTECT}{value}"));
+}
+
+struct Fixture {
+    agents: Agents,
+    fleet: Fleet,
+}
+
+impl Deref for Fixture {
+    type Target = Fleet;
+
+    fn deref(&self) -> &Fleet {
+        &self.fleet
+    }
+}
+
+impl DerefMut for Fixture {
+    fn deref_mut(&mut self) -> &mut Fleet {
+        &mut self.fleet
+    }
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        a_namespace_deleted_by_mistake_stays_on_the_clusters,
+        a_protected_placement_waits,
+        a_placement_without_its_finalizer_leaves_all,
+        a_protected_placement_outlives_its_namespace,
+        the_agent_removes_only_what_was_given_up after [
+            a_namespace_deleted_by_mistake_stays_on_the_clusters,
+            a_protected_placement_waits,
+            a_placement_without_its_finalizer_leaves_all,
+        ],
+        a_placement_made_anew_replaces_nothing_by_itself,
+        a_deleted_kind_takes_nothing_along,
+        a_deleted_kind_of_clusters_takes_nothing_along,
+        the_agent_removes_nothing_when_placements_or_kinds_are_lost after [
+            a_protected_placement_waits,
+            a_placement_made_anew_replaces_nothing_by_itself,
+            a_deleted_kind_takes_nothing_along,
+            a_deleted_kind_of_clusters_takes_nothing_along,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fixture {
+    let fleet = fleets::joined("protect", &["member-1"]);
+    let agents = Agents::start(&fleet);
+    fleet.apply("hub", AGENT);
+    eventually("both clusters have joined", || {
+        let path = "{.items[*].status.conditions[?(@.type==\"Joined\")].status}";
+        fleet.get("hub", "memberclusters", path) == "True True"
+    });
+    for name in ["kept", "held", "lost", "kind"] {
+        place(&fleet, name);
+    }
+    Fixture { agents, fleet }
+}
+
+fn the_agent_removes_only_what_was_given_up(Fixture { agents, .. }: &Fixture) {
+    assert_eq!(
+        agents.removed().into_iter().collect::<Vec<_>>(),
+        ["fleet-member-agent-1/held-work"]
+    );
+}
+
+fn the_agent_removes_nothing_when_placements_or_kinds_are_lost(Fixture { agents, .. }: &Fixture) {
+    // The one is the Work of the protected placement, which was given up.
+    assert_eq!(agents.removed().len(), 1);
+}
+
+fn a_namespace_deleted_by_mistake_stays_on_the_clusters(fleet: &mut Fleet) {
+    let name = "kept";
+    protect(fleet, name, true);
+    let before = placed(fleet, name);
+    fleet.kubectl("hub", "delete ns kept --timeout=60s");
+    let held = |fleet: &Fleet| condition(fleet, name, "DeletionHeld", "message");
+    eventually("it says what is kept, and the next step", || {
+        let told = held(fleet);
+        ["Namespace kept", "ConfigMap kept/c", PROTECT]
+            .iter()
+            .all(|part| told.contains(part))
+    });
+    eventually("an event says it, too", || {
+        events(fleet, "DeletionProtected", name).len() == 1
+    });
+    assert_eq!(placed(fleet, name), before);
+    assert_eq!(condition(fleet, name, "Available", "status"), "True");
+    // A hub that starts anew reads what it has to keep.
+    fleet.kill_hub();
+    fleet.start_hub();
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name), before);
+    assert_eq!(
+        owned(fleet, "crs", name, ".metadata.name"),
+        "kept-0-snapshot"
+    );
+    let kubeconfig = fleet.kubeconfig("hub");
+    let plan = ["plan", name, "--kubeconfig", &kubeconfig.to_string_lossy()];
+    let plan = fleet.windlass(&plan).unwrap();
+    assert!(plan.contains("ConfigMap kept/c"), "{plan}");
+    // One object is there again, and counts; the others stay.
+    let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: kept}}\n---\n";
+    let config =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: kept}, data: {a: '2'}}";
+    fleet.apply("hub", &format!("{namespace}{config}"));
+    eventually("it follows its changes again", || value(fleet, name) == "2");
+    let uid = |line: &String| line.split(' ').next().unwrap().to_owned();
+    let uids = |all: &[String]| all.iter().map(uid).collect::<Vec<_>>();
+    assert_eq!(uids(&placed(fleet, name)), uids(&before));
+    eventually("only the Deployment is still kept", || {
+        let told = held(fleet);
+        told.contains("Deployment kept/d") && !told.contains("ConfigMap")
+    });
+    protect(fleet, name, false);
+    eventually("without the annotation it goes", || {
+        fleet
+            .get("member-1", "deploy d -n kept", "{.metadata.name}")
+            .is_empty()
+            && held(fleet).is_empty()
+    });
+    assert_eq!(value(fleet, name), "2");
+}
+
+fn a_protected_placement_waits(fleet: &Fleet) {
+    let name = "held";
+    protect(fleet, name, true);
+    let before = placed(fleet, name);
+    fleet.kubectl("hub", "delete crp held --wait=false");
+    eventually("it says what it waits for", || {
+        condition(fleet, name, "Deleting", "reason") == "DeletionProtected"
+            && condition(fleet, name, "Deleting", "message").contains(PROTECT)
+    });
+    let types = fleet.get(
+        "hub",
+        &format!("crp {name}"),
+        "{.status.conditions[*].type}",
+    );
+    assert!(
+        types.contains("Deleting") && !types.contains("Ready"),
+        "{types}"
+    );
+    eventually("an event says it, too", || {
+        events(fleet, "DeletionProtected", name).len() == 1
+    });
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name), before);
+    assert_eq!(owned(fleet, "crb", name, ".metadata.deletionTimestamp"), "");
+    protect(fleet, name, false);
+    eventually("without the annotation it goes", || {
+        placed(fleet, name).concat().is_empty()
+            && fleet.get("hub", "crp held", "{.metadata.name}").is_empty()
+    });
+}
+
+/// The API server deletes what is in a Namespace in any order. Here the binding comes first.
+fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
+    fleet.apply("hub", INSIDE);
+    let object = || fleet.get("member-1", "cm c -n inside", "{.metadata.uid}");
+    eventually("it is placed", || !object().is_empty());
+    let before = object();
+    fleet.apply("hub", KEEPS_PLACEMENTS);
+    eventually("the placement can't be deleted yet", || {
+        let probe = "delete rp p -n inside --dry-run=server";
+        fleet.try_kubectl("hub", probe, None).is_err()
+    });
+    fleet.kubectl("hub", "delete ns inside --wait=false");
+    eventually("the binding says that it waits", || {
+        let messages = "{.items[*].status.conditions[*].message}";
+        fleet
+            .get("hub", "rb -n inside", messages)
+            .contains("protected")
+    });
+    let is_deleted = || fleet.get("hub", "rp p -n inside", "{.metadata.deletionTimestamp}");
+    assert_eq!((is_deleted(), object()), (String::new(), before.clone()));
+    let policy = "validatingadmissionpolicybinding,validatingadmissionpolicy keeps";
+    fleet.kubectl("hub", &format!("delete {policy}"));
+    eventually("the placement is deleted, too", || !is_deleted().is_empty());
+    drop(fleet.settled(|_| true));
+    assert_eq!(object(), before);
+    fleet.kubectl("hub", &format!("annotate rp p -n inside {PROTECT}-"));
+    eventually("without the annotation it goes", || object().is_empty());
+    fleet.kubectl("hub", "delete crp inside --wait=false");
+    protect(fleet, "inside", false);
+    eventually("nothing is left", || {
+        fleet
+            .get("member-1", "ns inside", "{.metadata.name}")
+            .is_empty()
+    });
+}
+
+/// As after a restore that has brought the bindings first.
+fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
+    let name = "lost";
+    let before = placed(fleet, name);
+    let bindings = owned(fleet, "crb", name, ".metadata.uid");
+    fleet.kill_hub();
+    fleet.kubectl(
+        "hub",
+        "patch crp lost --type merge -p {\"metadata\":{\"finalizers\":null}}",
+    );
+    fleet.kubectl("hub", "delete crp lost --timeout=60s");
+    fleet.start_hub();
+    eventually("each binding is reported", || {
+        let told = events(fleet, "PlacementMissing", name);
+        told.len() == 2
+            && told.iter().any(|note| note.contains("cluster member-1"))
+            && told.iter().all(|note| note.contains("windlass orphans"))
+    });
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name), before);
+    assert_eq!(owned(fleet, "crb", name, ".metadata.uid"), bindings);
+    let kubeconfig = fleet.kubeconfig("hub");
+    let status = ["status", "--kubeconfig", &kubeconfig.to_string_lossy()];
+    let status = fleet.windlass(&status).unwrap();
+    assert!(
+        status.contains("lost does not exist") && status.contains("on 2 cluster(s)"),
+        "{status}"
+    );
+    fleet.apply("hub", &placement(name));
+    eventually("a new placement takes its bindings over", || {
+        condition(fleet, name, "Available", "status") == "True"
+    });
+    assert_eq!(owned(fleet, "crb", name, ".metadata.uid"), bindings);
+    // The Work names another snapshot now; nothing of what it holds is new.
+    assert_eq!(placed(fleet, name)[..3], before[..3]);
+}
+
+/// As after a restore that has brought a placement and another version of what it selects: whoever delivers, the clusters
+/// keep what they have until somebody decides.
+fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
+    let name = "lost";
+    let before = placed(fleet, name);
+    fleet.kill_hub();
+    fleet.kubectl(
+        "hub",
+        "patch crp lost --type merge -p {\"metadata\":{\"finalizers\":null}}",
+    );
+    fleet.kubectl("hub", "delete crp lost --timeout=60s");
+    fleet.apply("hub", &app(name, "2"));
+    fleet.apply("hub", &placement(name));
+    fleet.start_hub();
+    let kept = ".status.conditions[?(@.type==\"VersionKept\")].reason";
+    eventually("both clusters keep what they have", || {
+        owned(fleet, "crb", name, kept) == "OtherPlacement OtherPlacement"
+    });
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name), before);
+    let hub = fleet.kubeconfig("hub");
+    let recover = ["recover", name, "--kubeconfig", &hub.to_string_lossy()];
+    let told = fleet.windlass(&recover).unwrap();
+    assert!(
+        told.contains("What the hub's version changes for lost on agent-1, member-1")
+            && told.contains("changed   ConfigMap lost/c: /data/a"),
+        "{told}"
+    );
+    // What a placement never put there does not go with it.
+    fleet.kubectl("hub", "delete crp lost --timeout=60s");
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name), before);
+    fleet.apply("hub", &placement(name));
+    eventually("both clusters keep what they have", || {
+        owned(fleet, "crb", name, kept) == "OtherPlacement OtherPlacement"
+    });
+    let accept = [&recover[..], &["--accept", "hub"]].concat();
+    fleet.windlass(&accept).unwrap();
+    assert_eq!(value(fleet, name), "2");
+    let uid = |line: &String| line.split(' ').next().unwrap().to_owned();
+    let after = placed(fleet, name);
+    assert!(after.iter().map(uid).eq(before.iter().map(uid)));
+    assert_ne!(after[3], before[3], "the agent has the hub's version, too");
+}
+
+/// Nothing on the clusters changes, and creating their MemberClusters again is enough to go on.
+fn a_deleted_kind_of_clusters_takes_nothing_along(fleet: &Fleet) {
+    const PUSH: &str = "
+apiVersion: cluster.kubernetes-fleet.io/v1beta1
+kind: MemberCluster
+metadata: {name: member-1, annotations: {windlass.dev/delivery: push}}
+spec: {identity: {kind: ServiceAccount, name: windlass-hub, namespace: fleet-system}}
+";
+    let name = "kind";
+    let before = placed(fleet, name);
+    let crd = "memberclusters.cluster.kubernetes-fleet.io";
+    fleet.kubectl("hub", &format!("delete crd {crd} --timeout=60s"));
+    eventually("it is reported", || {
+        events(fleet, "MemberClusterKindDeleted", "member-1").len() == 1
+    });
+    drop(fleet.settled(|_| true));
+    assert_eq!(placed(fleet, name)[..3], before[..3]);
+    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    for cluster in [PUSH, AGENT] {
+        eventually("the cluster can be created again", || {
+            fleet
+                .try_kubectl("hub", "create -f -", Some(cluster))
+                .is_ok()
+        });
+    }
+    eventually("its placements go on", || {
+        condition(fleet, name, "Available", "status") == "True"
+            && owned(fleet, "crb", name, ".spec.targetCluster").len() == "agent-1 member-1".len()
+    });
+    assert_eq!(placed(fleet, name)[..3], before[..3]);
+}
+
+fn a_deleted_kind_takes_nothing_along(fleet: &Fleet) {
+    let name = "kind";
+    let before = placed(fleet, name);
+    let bindings = owned(fleet, "crb", name, ".metadata.uid");
+    let crd = "clusterresourceplacements.placement.kubernetes-fleet.io";
+    let writes = fleet.writes_on_hub();
+    fleet.kubectl("hub", &format!("delete crd {crd} --timeout=60s"));
+    eventually("it is reported", || {
+        let told = events(fleet, "PlacementKindDeleted", name);
+        told.len() == 1 && told[0].contains("2 cluster(s)")
+    });
+    drop(fleet.settled(|_| true));
+    println!(
+        "{} writes on the hub after the kind of 3 placements was deleted",
+        fleet.writes_on_hub() - writes
+    );
+    assert_eq!(placed(fleet, name), before);
+    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    eventually("the placement can be created again", || {
+        let manifest = placement(name);
+        fleet
+            .try_kubectl("hub", "create -f -", Some(&manifest))
+            .is_ok()
+    });
+    eventually("it takes its bindings over", || {
+        condition(fleet, name, "Available", "status") == "True"
+    });
+    assert_eq!(owned(fleet, "crb", name, ".metadata.uid"), bindings);
+    assert_eq!(placed(fleet, name)[..3], before[..3]);
+}
