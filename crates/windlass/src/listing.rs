@@ -10,6 +10,7 @@ use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::runtime::WatchStreamExt;
 use kube::runtime::watcher::{self, Event};
 use kube::{Api, Client, Resource};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Scope;
@@ -95,6 +96,11 @@ impl Listing<'_> {
         }
         Ok(())
     }
+}
+
+/// An object with its type. Caches decode texts, too, so this needs no second decoder for the type.
+pub fn typed<K: DeserializeOwned>(object: &Value) -> serde_json::Result<K> {
+    serde_json::from_str(&object.to_string())
 }
 
 /// What is known of one kind.

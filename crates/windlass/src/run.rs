@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use kube::Api;
 use kube::api::ListParams;
-use serde::Deserialize;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -219,7 +218,7 @@ async fn watch_list(at: &At, placement: Option<&str>, output: Output) -> Result<
         name: None,
         heading: text::heading(output),
         describe: &|object, now| {
-            let run = view::of(&UpdateRun::deserialize(object)?);
+            let run = view::of(&listing::typed(object)?);
             let row = Row {
                 name: text::name(&run),
                 cells: text::list_row(&run, output, now),

@@ -16,7 +16,6 @@ use std::time::Duration;
 
 use kube::api::{ApiResource, ListParams};
 use kube::{Api, Client};
-use serde::Deserialize;
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::{Placement, Scope};
@@ -151,7 +150,7 @@ async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
         name: None,
         heading: placement::heading(args.output),
         describe: &|object, now| {
-            let placement = Placement::deserialize(object)?;
+            let placement: Placement = listing::typed(object)?;
             Ok(Some(Row {
                 name: placement::name(&placement),
                 cells: placement::list_row(&placement, args.output, now),
@@ -170,7 +169,7 @@ async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Resul
         name,
         heading: Summary::heading(),
         describe: &|object, now| {
-            addon::summary(&Addon::deserialize(object)?, now)?
+            addon::summary(&listing::typed(object)?, now)?
                 .row(ADDON_GROUP, now)
                 .map(Some)
         },

@@ -124,7 +124,7 @@ fn a_test_is_named_after_its_module_and_function() {
         pub(super) fn second(_: &u8) {}
     }
     fn first(_: &mut u8) {}
-    let group = scenarios! { || 0_u8; first, inner::second after [first] }.build();
+    let group = crate::scenarios! { || 0_u8; first, inner::second after [first] }.build();
     assert_eq!(
         group.names,
         ["scenarios::tests::first", "scenarios::tests::second"]

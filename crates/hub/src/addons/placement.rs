@@ -9,7 +9,7 @@ use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::conditions::Status;
-use windlass_api::placement::{ClusterResourcePlacement, PlacementStatus};
+use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
@@ -50,9 +50,7 @@ pub(super) async fn ensure(
     let Some(live) = live else {
         return match writer.create(&wanted).await {
             Ok(live) => {
-                if let Ok(live) = serde_json::to_value(live).and_then(serde_json::from_value) {
-                    world.placements.observe(live);
-                }
+                world.placements.observe(live);
                 Ok(Ok(()))
             }
             Err(ApiError::Rejected(why)) => Ok(Err(rejected(&why))),
@@ -119,7 +117,7 @@ fn wanted(
     name: &str,
     inline: &InlinePlacement,
     envelopes: &[RenderedEnvelope],
-) -> ClusterResourcePlacement {
+) -> Placement {
     let mut selectors = vec![json!({
         "group": "", "version": "v1", "kind": "Namespace", "name": addon.spec.namespace,
         "selectionScope": "NamespaceWithResourceSelectors",
@@ -136,7 +134,7 @@ fn wanted(
             "labelSelector": {"matchLabels": {labels::ADDON: addon.name_any()}},
         }));
     }
-    let mut placement = ClusterResourcePlacement::new(name, Default::default());
+    let mut placement = Placement::new(name, Default::default());
     placement.spec.resource_selectors = selectors
         .into_iter()
         .filter_map(|selector| serde_json::from_value(selector).ok())
