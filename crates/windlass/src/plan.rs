@@ -102,8 +102,15 @@ impl View {
         let live = preview::read(client, proposal).await;
         let live = live.map_err(|error| api_failure("reading the hub", &error))?;
         // Simulating a rollout over a large fleet takes seconds.
-        let simulate = move || (preview::preview(&live, clock::now()), live);
-        let (preview, live) = clock::spawn_blocking("plan", simulate).await?;
+        let mut warnings = made.warnings;
+        let simulate = move || {
+            let preview = preview::preview(&live, clock::now());
+            if let Some(decided) = &preview.decided {
+                warnings.extend(preview::timing_warning(&live, &decided.rollout));
+            }
+            (preview, warnings, live)
+        };
+        let (preview, warnings, live) = clock::spawn_blocking("plan", simulate).await?;
         let switch_to_apply = match preview.decided {
             Some(_) => switch::read(client, &live).await?,
             None => Vec::new(),
@@ -111,7 +118,7 @@ impl View {
         Ok(Self {
             preview,
             switch_to_apply,
-            warnings: made.warnings,
+            warnings,
         })
     }
 

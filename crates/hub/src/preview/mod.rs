@@ -10,6 +10,7 @@ pub mod runs;
 pub mod simulate;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod variants;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +44,7 @@ pub use self::deleting::{Deleting, Leaving, Outcome};
 pub use self::live::{Proposal, read, with_assumed_heartbeats};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
+pub use self::timing::timing_warning;
 pub use self::variants::Rendered;
 use windlass_plan::placement::picture::Picture;
 

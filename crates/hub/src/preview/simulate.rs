@@ -20,6 +20,7 @@ use windlass_plan::placement::plan;
 use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
+use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::HubState;
@@ -157,8 +158,19 @@ fn by_name(binding: &Arc<Binding>) -> (String, Arc<Binding>) {
 }
 
 /// Whether the cluster has the resources because of the binding, or will get them.
-fn holds(binding: &Binding) -> bool {
+pub(super) fn holds(binding: &Binding) -> bool {
     !binding.spec.resource_snapshot_name.is_empty() && binding.spec.state != BindingState::Scheduled
+}
+
+/// Whether the cluster answers, and has not reached or failed the content with this digest yet.
+pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Option<Digest>) -> bool {
+    let facts = Facts {
+        binding,
+        desired_digest: digest,
+        unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
+        unavailable_period: jiff::SignedDuration::ZERO,
+    };
+    classify(&facts, picture.now) == Readiness::InProgress
 }
 
 fn differs(old: &Binding, next: &Binding) -> bool {
@@ -235,18 +247,7 @@ impl Simulation {
             );
             let on_its_way = holds(binding)
                 && binding.spec.resource_snapshot_name == latest.name
-                && classify(
-                    &Facts {
-                        binding,
-                        desired_digest: digest,
-                        unreachable: live
-                            .picture
-                            .unreachable
-                            .contains(&binding.spec.target_cluster),
-                        unavailable_period: jiff::SignedDuration::ZERO,
-                    },
-                    self.picture.now,
-                ) == Readiness::InProgress;
+                && is_in_progress(&self.picture, binding, digest);
             if on_its_way {
                 // A cluster that waits for its turn still has other overrides, and reaches the state that it was
                 // given.

@@ -13,12 +13,11 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
-use windlass_api::scoped::Binding;
 use windlass_api::{Time, labels};
 use windlass_plan::selection::error::SelectError;
 use windlass_render::manifest::Manifest;
 
-use super::{Blame, Change, Deleting, End, Fate, Outcome, preview};
+use super::{Blame, Change, Deleting, End, Fate, Outcome, preview, timing_warning};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
@@ -58,11 +57,9 @@ proptest! {
         prop_assert_eq!(steps.first(), reported.rollout.steps.first());
         let set = |steps: &[Vec<Change>]| -> BTreeSet<Change> { steps.iter().flatten().cloned().collect() };
         // This also holds if the budget is used up by failing clusters. The order of the turns is fixed, and a
-        // cluster that permanently uses a turn does so whenever its failure is found out. Only clusters that were in
-        // progress before make a difference: one that becomes ready before the others have failed must wait for its
-        // turn, and a late one need not.
-        let is_late = |binding: &Binding| binding.status.is_none();
-        let is_open = hub.overridden == Some(("prod", bad_patch())) && hub.bindings.values().any(is_late);
+        // cluster that permanently uses a turn does so whenever its failure is found out. The preview warns of the only
+        // exception.
+        let is_open = timing_warning(&hub.live(), &reported.rollout).is_some();
         prop_assert!(is_open || set(&steps) == set(&reported.rollout.steps), "{:?}: {:?}", steps, reported.rollout);
 
         // After the rollout, there is nothing left to report.
@@ -154,6 +151,34 @@ fn a_cluster_under_way_is_not_broken_by_an_override_that_it_has_not_got_yet() {
     hub.overridden = Some(("prod", bad_patch()));
     assert_eq!(steps(&hub), ["Update c"]);
     assert_eq!(hub.run(|all| all).len(), 1);
+}
+
+#[test]
+fn the_preview_warns_if_timing_decides_whether_a_cluster_is_updated() {
+    let clusters = ["a", "b", "c"].map(|name| cluster(name, "prod")).to_vec();
+    let none = json!({"maxUnavailable": 0, "maxSurge": 1});
+    let mut hub = Hub::new(placement(&Value::Null, &none, "RollingUpdate"), clusters);
+    hub.run(|all| all);
+    hub.overridden = Some(("prod", label("tier", "gold")));
+    let warning = |hub: &Hub| {
+        let rollout = preview(&hub.live(), NOW).decided.unwrap().rollout;
+        timing_warning(&hub.live(), &rollout)
+    };
+    assert_eq!(warning(&hub), None, "all are ready, so the end is certain");
+
+    for binding in hub.bindings.values_mut().skip(1) {
+        binding.status = None;
+    }
+    assert_eq!(steps(&hub), ["Update b"]);
+    let said = warning(&hub).unwrap();
+    assert!(said.starts_with("cluster c is not ready yet"), "{said}");
+    assert_eq!(hub.clone().run(|all| all).len(), 1, "c is ready in time");
+    let b_first = hub.clone().run(|all| all.into_iter().take(1).collect());
+    assert_eq!(b_first.len(), 2, "c is still in progress after b");
+
+    let one = json!({"maxUnavailable": 1, "maxSurge": 1});
+    hub.placement = placement(&Value::Null, &one, "RollingUpdate");
+    assert_eq!(warning(&hub), None, "all are updated in any order");
 }
 
 #[test]

@@ -1,0 +1,39 @@
+//! Finds the rollouts whose end the preview can't know.
+//!
+//! A cluster that is in progress serves nothing, so the hub updates it as soon as a slot is free. Once it is ready, it
+//! must wait for the budget like any other. If the budget never recovers, timing decides whether it is updated.
+
+use kube::ResourceExt;
+use windlass_plan::placement::bindings::Digests;
+use windlass_plan::placement::plan;
+
+use super::simulate::{holds, is_in_progress};
+use super::{End, HubState, Rollout};
+
+/// A warning if the hub may change other clusters than the simulated rollout does.
+#[must_use]
+pub fn timing_warning(live: &HubState, rollout: &Rollout) -> Option<String> {
+    if !matches!(rollout.end, End::Stuck { .. }) {
+        return None;
+    }
+    let picture = &live.picture;
+    let plan = plan::rollout(picture);
+    let mut digests = Digests::default();
+    let mut racing = Vec::new();
+    for binding in &picture.bindings {
+        let digest = digests.of(binding, &picture.groups, &plan.latest, &picture.overrides);
+        let waits = holds(binding) && plan.bindings.held.contains(&binding.name_any());
+        if waits && is_in_progress(picture, binding, digest) {
+            racing.push(binding.spec.target_cluster.as_str());
+        }
+    }
+    let first = racing.iter().min()?;
+    let clusters = match racing.len() - 1 {
+        0 => format!("cluster {first} is"),
+        others => format!("cluster {first} and {others} more are"),
+    };
+    Some(format!(
+        "{clusters} not ready yet, so the rollout may stop at other clusters than this preview shows; run it again \
+         when they are ready"
+    ))
+}
