@@ -54,7 +54,12 @@ proptest! {
             turn += 1;
             if all.is_empty() { all } else { vec![order[turn % order.len()].get(&all).clone()] }
         });
-        prop_assert_eq!(steps.first(), reported.rollout.steps.first());
+        // If the rollout first waits for clusters, their order decides its first step, as it does later ones.
+        let mut at_first = hub.clone();
+        let (changes, latest, ..) = at_first.look();
+        if !changes.is_empty() || at_first.under_way(&latest).len() < 2 {
+            prop_assert_eq!(steps.first(), reported.rollout.steps.first());
+        }
         let set = |steps: &[Vec<Change>]| -> BTreeSet<Change> { steps.iter().flatten().cloned().collect() };
         // This also holds if the budget is used up by failing clusters. The order of the turns is fixed, and a
         // cluster that permanently uses a turn does so whenever its failure is found out. The preview warns of the only
