@@ -71,9 +71,28 @@ struct State<T> {
     /// Delayed keys by time. The number distinguishes keys with the same time.
     delayed: BTreeMap<(Instant, u64), T>,
     delay_of: HashMap<T, (Instant, u64)>,
+    /// A time at which one idle worker wakes up. The others have no timer, or all would wake up for each delayed key.
+    alarm: Option<Instant>,
     failures: HashMap<T, Failures>,
     sequence: u64,
     closed: bool,
+}
+
+/// The timer of the worker that waits for the next delayed key.
+struct Alarm<'a, T> {
+    shared: &'a Shared<T>,
+    at: Instant,
+    /// Whether the worker has stopped waiting for keys, so that another one must take over.
+    is_abandoned: bool,
+}
+
+impl<T> Drop for Alarm<'_, T> {
+    fn drop(&mut self) {
+        self.shared.state.lock().alarm.take_if(|at| *at == self.at);
+        if self.is_abandoned {
+            self.shared.wake.notify_one();
+        }
+    }
 }
 
 /// The failures of a key since its last success.
@@ -116,6 +135,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
             again: HashSet::new(),
             delayed: BTreeMap::new(),
             delay_of: HashMap::new(),
+            alarm: None,
             failures: HashMap::new(),
             sequence: 0,
             closed: false,
@@ -190,22 +210,30 @@ impl<T: Clone + Eq + Hash> Queue<T> {
                 }
                 state.promote(clock::monotonic());
                 if let Some(key) = state.take() {
-                    let more = !state.waiting.is_empty();
+                    let more = !state.waiting.is_empty() || state.missing_alarm().is_some();
                     drop(state);
                     if more {
                         self.shared.wake.notify_one();
                     }
                     return Some(key);
                 }
-                state.delayed.first_key_value().map(|((at, _), _)| *at)
+                let deadline = state.missing_alarm();
+                state.alarm = deadline.or(state.alarm);
+                deadline
             };
             match deadline {
                 Some(at) => {
+                    let mut alarm = Alarm {
+                        shared: &self.shared,
+                        at,
+                        is_abandoned: true,
+                    };
                     tokio::select! {
                         biased;
                         () = notified => {}
                         () = clock::sleep_until(at) => {}
                     }
+                    alarm.is_abandoned = false;
                 }
                 None => notified.await,
             }
@@ -260,6 +288,12 @@ impl<T: Clone + Eq + Hash> Queue<T> {
 }
 
 impl<T: Clone + Eq + Hash> State<T> {
+    /// When the next delayed key is due, unless a worker wakes up by then.
+    fn missing_alarm(&self) -> Option<Instant> {
+        let ((due, _), _) = self.delayed.first_key_value()?;
+        self.alarm.is_none_or(|alarm| alarm > *due).then_some(*due)
+    }
+
     fn enqueue(&mut self, key: T, lane: Lane) {
         if self.working.contains(&key) {
             self.again.insert(key);
@@ -479,5 +513,45 @@ mod tests {
         keys.sort_unstable();
         assert_eq!(keys, (0..100).collect::<Vec<_>>());
         queue.shutdown();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_delayed_key_wakes_few_of_the_idle_workers() {
+        use std::sync::atomic::{AtomicUsize, Ordering};
+
+        let (queue, polls) = (Queue::new(), Arc::new(AtomicUsize::new(0)));
+        let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
+        for key in 1..=10 {
+            queue.add_after(key, Duration::from_secs(key));
+        }
+        for _ in 0..100 {
+            let (queue, polls, sender) = (queue.clone(), Arc::clone(&polls), sender.clone());
+            // Each worker keeps its key, so the next key needs another worker's timer.
+            let mut worker = Box::pin(async move { sender.send(queue.next().await).unwrap() });
+            let counted = std::future::poll_fn(move |context| {
+                polls.fetch_add(1, Ordering::SeqCst);
+                worker.as_mut().poll(context)
+            });
+            clock::spawn("worker", counted);
+        }
+        let began = clock::monotonic();
+        for key in 1..=10 {
+            assert_eq!(received.recv().await, Some(Some(key)));
+            assert_eq!(began.elapsed().as_secs(), key);
+        }
+        let wakes = polls.load(Ordering::SeqCst) - 100;
+        assert!(wakes <= 30, "{wakes}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn another_worker_takes_over_the_timer_of_one_that_stops() {
+        let queue = Queue::new();
+        queue.add_after("key", Duration::from_secs(10));
+        let impatient = tokio::time::timeout(Duration::from_secs(1), queue.next());
+        let other = queue.clone();
+        let patient = clock::spawn("worker", async move { other.next().await });
+        assert!(impatient.await.is_err());
+        let found = tokio::time::timeout(Duration::from_secs(10), patient).await;
+        assert_eq!(found.unwrap().unwrap(), Some("key"));
     }
 }
