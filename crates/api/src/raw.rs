@@ -63,6 +63,8 @@ pub fn stored_size(value: &impl Serialize) -> usize {
 struct Size(usize);
 
 impl io::Write for Size {
+    // This crate is optimised less than its callers.
+    #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let more = |at: usize| match bytes.get(at..) {
             Some([b'<' | b'>' | b'&', ..]) => 5,

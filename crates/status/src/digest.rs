@@ -90,7 +90,9 @@ fn hash_object(hasher: &mut Sha256, fields: &Map<String, Value>) {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        let (halves, _) = self.0.as_chunks();
+        let mut numbers = halves.iter().map(|half| u128::from_be_bytes(*half));
+        numbers.try_for_each(|number| write!(f, "{number:032x}"))
     }
 }
 
