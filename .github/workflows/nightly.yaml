@@ -42,6 +42,21 @@ jobs:
       - run: hack/install-tools
       - run: hack/test --all
 
+  # The default version has a package. This one is what the simulated clusters follow.
+  kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: hack/fleetctl/go.mod
+          cache: false
+      - run: rustup toolchain install
+      - run: hack/test --kubernetes 1.36
+
   deny:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -88,13 +88,15 @@ impl Fleet {
         Self::real_with(suite, members, &[])
     }
 
-    /// As [`Self::real`], with a hub that runs the controllers of any cluster, as real ones do.
+    /// As [`Self::real`], with a hub that runs the controllers of any cluster, as real ones do, and serves mutating
+    /// policies if it can.
     ///
     /// # Panics
     /// When they can't be started.
     #[must_use]
     pub fn with_hub_controllers(suite: &str, members: usize) -> Self {
-        Self::start(suite, members, &["--hub-controllers", "all"], &[])
+        let policies = programs::mutating_policies().variable;
+        Self::start(suite, members, &["--hub-controllers", "all"], &[policies])
     }
 
     /// As [`Self::real`], with environment variables for `hack/fleet`.

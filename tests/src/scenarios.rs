@@ -145,8 +145,8 @@ pub struct Group {
 
 impl Group {
     fn is_in(&self, suite: &str) -> bool {
-        let mut names = self.names.iter();
-        names.all(|name| name.split("::").next() == Some(suite))
+        let first = self.names.first();
+        first.is_some_and(|name| name.split("::").next() == Some(suite))
     }
 
     fn trials(self, arguments: &Arguments, sharing: Sharing) -> Vec<Trial> {

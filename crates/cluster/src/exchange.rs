@@ -8,7 +8,7 @@ use http::{HeaderMap, Request};
 use kube::Client;
 use kube::client::Body;
 use kube::core::Status;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
 
@@ -60,7 +60,11 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Fa
     let (head, body) = response.into_parts();
     let bytes = body.collect_bytes().await.map_err(lost)?;
     if head.status.is_success() {
-        return json_text(bytes.into()).map_err(Failure::Lost);
+        return String::from_utf8(bytes.into()).map_err(|error| {
+            Failure::Lost(ApiError::transient(format!(
+                "the answer is not UTF-8 text: {error}"
+            )))
+        });
     }
     let text = String::from_utf8_lossy(&bytes);
     let mut status = decode::<Status>(&text).unwrap_or_else(|_| Status::failure(text.trim(), ""));
@@ -71,14 +75,6 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Fa
     } else {
         Failure::Refused(Box::new(status), hint)
     })
-}
-
-/// An answer that is not JSON, such as a proxy's page, does not show what the API server has done.
-fn json_text(bytes: Vec<u8>) -> Result<String, ApiError> {
-    let text = String::from_utf8(bytes)
-        .map_err(|error| ApiError::transient(format!("the answer is not UTF-8 text: {error}")))?;
-    decode::<IgnoredAny>(&text)?;
-    Ok(text)
 }
 
 /// Caches decode texts, too. With the same input type, there is only one decoder per type.

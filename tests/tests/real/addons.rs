@@ -22,12 +22,12 @@ use self::bed::Bed;
 
 pub(crate) fn tests() -> Vec<Group> {
     let scenarios = scenarios! { Bed::up;
-        trouble::an_endless_render_is_reported_as_reconciling,
         demo::a_chart_of_helm_create_is_placed,
         demo::a_tenant_may_place_no_roles,
         demo::changes_roll_within_the_strategy after [a_chart_of_helm_create_is_placed],
         versions::policies_decide_about_newer_versions,
         versions::random_values_roll_nothing_by_themselves,
+        trouble::an_endless_render_is_reported_as_reconciling,
         trouble::bad_values_leave_what_runs,
         trouble::an_endless_render_ends_at_the_time_limit after [an_endless_render_is_reported_as_reconciling],
         late::what_takes_too_long_says_so_and_goes_on,

@@ -9,11 +9,14 @@ use std::io::{BufRead, BufReader, Write, copy};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios, within};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+/// A hub that has noticed a restore or the end of an outage needs about a second. One that has not needs a long
+/// backoff, or the end of its watch.
+const SOON: Duration = Duration::from_secs(15);
 /// With the default retry period, this many failed attempts to renew a lease take longer than the lease lasts.
 const FAILED_RENEWALS: usize = 8;
 /// A lease that is over sooner than the default one.
@@ -186,7 +189,9 @@ webhooks:
         told.contains("stays in use") && told.contains("down.example.com")
     });
     fleet.kubectl("hub", "delete validatingwebhookconfiguration down");
-    eventually("the change is everywhere", || is_placed(fleet, "web", "9"));
+    within(SOON, "the change is everywhere", || {
+        is_placed(fleet, "web", "9")
+    });
 }
 
 fn a_restored_member_is_put_right(fixture: &Fixture) {
@@ -194,13 +199,13 @@ fn a_restored_member_is_put_right(fixture: &Fixture) {
     fleet.control("backup", "member-1");
     fleet.apply("hub", &app("web", "2"));
     fleet.apply("hub", &app("late", "1"));
-    eventually("the change is everywhere", || {
+    within(SOON, "the change is everywhere", || {
         is_placed(fleet, "web", "2") && is_placed(fleet, "late", "1")
     });
 
     let writes = leader.writes_on_hub();
     fleet.control("restore", "member-1");
-    eventually("what the backup did not have is back", || {
+    within(SOON, "what the backup did not have is back", || {
         is_placed(fleet, "web", "2") && is_placed(fleet, "late", "1")
     });
     println!(
@@ -208,11 +213,11 @@ fn a_restored_member_is_put_right(fixture: &Fixture) {
         leader.writes_on_hub() - writes
     );
     fleet.kubectl("member-1", "delete cm c -n late");
-    eventually("what is deleted by hand is put back", || {
+    within(SOON, "what is deleted by hand is put back", || {
         has(fleet, "member-1", "late", "1")
     });
     fleet.apply("hub", &app("web", "3"));
-    eventually("the next change is everywhere", || {
+    within(SOON, "the next change is everywhere", || {
         is_placed(fleet, "web", "3")
     });
 }
@@ -304,7 +309,7 @@ fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
         .try_kubectl("hub", force, Some(&app("web", "4")))
         .unwrap();
     fleet.apply("hub", &app("new", "1"));
-    eventually("what is new is everywhere", || {
+    within(SOON, "what is new is everywhere", || {
         is_placed(fleet, "web", "4") && is_placed(fleet, "new", "1")
     });
     *leader = Some(standby);
@@ -347,13 +352,15 @@ spec:
     });
     fleet.apply("hub", &crds);
     fleet.apply("hub", &app("web", "5"));
-    eventually("others go on beside it", || is_placed(fleet, "web", "5"));
+    within(SOON, "others go on beside it", || {
+        is_placed(fleet, "web", "5")
+    });
 
     drop(hub);
     let hub = started(fleet);
     eventually("another process leads, too", || hub.leads());
     fleet.apply("hub", &app("web", "6"));
-    eventually("others go on", || is_placed(fleet, "web", "6"));
+    within(SOON, "others go on", || is_placed(fleet, "web", "6"));
     assert_eq!(running(fleet, "late"), before);
     let log = fleet.log();
     for (name, field) in [("never", "placementType"), ("late", "whenToTakeOver")] {
@@ -452,7 +459,9 @@ fn an_outage_is_over_soon_after_its_end(fixture: &mut Fixture) {
     assert!(!hub.leads(), "it can't renew its lease");
     way.open();
     let opened = Instant::now();
-    eventually("the change is everywhere", || is_placed(fleet, "web", "8"));
+    within(SOON, "the change is everywhere", || {
+        is_placed(fleet, "web", "8")
+    });
     println!("delivered after the outage: {:?}", opened.elapsed());
     assert!(hub.leads() && hub.ended().is_none());
 }

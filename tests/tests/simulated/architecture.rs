@@ -36,6 +36,7 @@ pub(crate) fn tests() -> Vec<Group> {
         no_modules_import_each_other,
         the_layers_of_the_hub_are_as_documented,
         one_writer_and_one_clock,
+        every_test_program_is_one_that_hack_test_runs,
         every_select_is_biased,
         a_select_without_bias_is_found,
         modules::a_cycle_is_found_whatever_hides_it,
@@ -92,6 +93,28 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
             found.push(path);
         }
     }
+}
+
+/// Each program costs a link, and `hack/test` selects programs by name.
+fn every_test_program_is_one_that_hack_test_runs() {
+    let args = ["metadata", "--offline", "--no-deps", "--format-version=1"];
+    let text = windlass_tests::programs::run(env!("CARGO"), &args, "").unwrap();
+    let metadata: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let packages = metadata["packages"].as_array().unwrap().iter();
+    let names: std::collections::BTreeSet<&str> = packages
+        .flat_map(|package| package["targets"].as_array().unwrap())
+        .filter(|target| target["kind"][0] == "test")
+        .map(|target| target["name"].as_str().unwrap())
+        .collect();
+    let known = [
+        "helm",
+        "integration",
+        "programs",
+        "real",
+        "simulated",
+        "simulation",
+    ];
+    assert_eq!(names, known.into(), "see CONTRIBUTING.md, Write tests");
 }
 
 fn no_modules_import_each_other() {

@@ -225,11 +225,13 @@ fn a_leader_that_wakes_up_late_harms_nothing(Fixture { leader, fleet }: &mut Fix
     let before = last.take();
     let holds = holder(fleet);
 
+    let losses = || fleet.log().matches("has taken the lease").count();
+    let earlier = losses();
     old.signal("CONT");
     let status = exit_status(&mut old);
     assert_eq!(status.code(), Some(1), "so that it is started again");
     assert!(
-        fleet.log().contains("has taken the lease"),
+        losses() > earlier,
         "it ends because it sees the new leader, not after a timeout"
     );
     // A change that the leader makes comes after whatever the old one may have sent.

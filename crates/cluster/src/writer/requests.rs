@@ -4,6 +4,8 @@
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::{Method, Request};
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
 use super::{APPLY, JSON, Propagation, Writer, settle, url};
@@ -11,6 +13,13 @@ use crate::apply_body::escaped;
 use crate::error::ApiError;
 use crate::exchange::{Failure, decode, exchange};
 use crate::failpoint;
+
+/// What every object has.
+#[derive(Deserialize)]
+struct Answer {
+    #[serde(rename = "metadata")]
+    _metadata: IgnoredAny,
+}
 
 impl Writer {
     pub(super) fn post<'a>(
@@ -84,6 +93,18 @@ impl Writer {
         })
     }
 
+    /// An answer that is not a `T`, such as a proxy's page, does not show what the API server has done.
+    async fn send_checked<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: &Value,
+    ) -> Result<String, Failure> {
+        let text = self.send(method, path, JSON, body).await?;
+        decode::<T>(&text).map_err(Failure::Lost)?;
+        Ok(text)
+    }
+
     async fn read_value(&self, url: &str) -> Result<Option<Value>, ApiError> {
         self.read(url).await?.as_deref().map(decode).transpose()
     }
@@ -93,7 +114,7 @@ impl Writer {
             "{collection}?fieldManager={}&fieldValidation=Ignore",
             self.field_manager
         );
-        let lost = match self.send(Method::POST, &path, JSON, body).await {
+        let lost = match self.send_checked::<Answer>(Method::POST, &path, body).await {
             Err(Failure::Lost(error)) => error,
             other => return other.map_err(Failure::into_error),
         };
@@ -129,7 +150,7 @@ impl Writer {
             "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
             self.field_manager
         );
-        let lost = match self.send(Method::PUT, &path, JSON, body).await {
+        let lost = match self.send_checked::<Answer>(Method::PUT, &path, body).await {
             Err(Failure::Lost(error)) => error,
             other => return other.map_err(Failure::into_error),
         };
@@ -161,7 +182,10 @@ impl Writer {
         if !preconditions.is_null() {
             body["preconditions"] = preconditions.clone();
         }
-        let error = match self.send(Method::DELETE, url, JSON, &body).await {
+        let error = match self
+            .send_checked::<IgnoredAny>(Method::DELETE, url, &body)
+            .await
+        {
             Ok(_) => return Ok(()),
             Err(Failure::Lost(error)) => error,
             Err(failure) => match failure.into_error() {

@@ -28,7 +28,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Adds everything up.
+    /// Adds up whole objects. The hub itself decodes only the parts that count.
     pub fn of<'a>(
         nodes: impl Iterator<Item = &'a Node>,
         pods: impl Iterator<Item = &'a Pod>,

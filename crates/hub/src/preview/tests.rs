@@ -64,7 +64,8 @@ proptest! {
         // This also holds if the budget is used up by failing clusters. The order of the turns is fixed, and a
         // cluster that permanently uses a turn does so whenever its failure is found out. The preview warns of the only
         // exception.
-        let is_open = timing_warning(&hub.live(), &reported.rollout).is_some();
+        let is_any_late = hub.bindings.values().any(|binding| binding.status.is_none());
+        let is_open = is_any_late && timing_warning(&hub.live(), &reported.rollout).is_some();
         prop_assert!(is_open || set(&steps) == set(&reported.rollout.steps), "{:?}: {:?}", steps, reported.rollout);
 
         // After the rollout, there is nothing left to report.
@@ -184,6 +185,28 @@ fn the_preview_warns_if_timing_decides_whether_a_cluster_is_updated() {
     let one = json!({"maxUnavailable": 1, "maxSurge": 1});
     hub.placement = placement(&Value::Null, &one, "RollingUpdate");
     assert_eq!(warning(&hub), None, "all are updated in any order");
+}
+
+#[test]
+fn a_rollout_that_waits_first_makes_the_same_changes_in_any_order() {
+    let clusters = vec![
+        cluster("a", "dev"),
+        cluster("b", "prod"),
+        cluster("c", "prod"),
+    ];
+    let one = json!({"maxUnavailable": 1, "maxSurge": 0});
+    let mut hub = Hub::new(placement(&Value::Null, &one, "RollingUpdate"), clusters);
+    hub.run(|all| all);
+    hub.overridden = Some(("prod", label("tier", "gold")));
+    for binding in hub.bindings.values_mut() {
+        binding
+            .status
+            .take_if(|_| binding.spec.target_cluster != "b");
+    }
+    assert_eq!(steps(&hub), ["Update b", "Update c"]);
+    let a_first = hub.run(|all| all.into_iter().take(1).collect());
+    let updated: Vec<_> = a_first.iter().flatten().map(|c| &c.cluster).collect();
+    assert_eq!(updated, ["c", "b"]);
 }
 
 #[test]

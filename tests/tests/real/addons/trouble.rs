@@ -24,7 +24,7 @@ pub fn publish(bed: &Bed) {
     }
 }
 
-/// The Addon stays, so that the following scenarios run while the hub retries it.
+/// The Addon stays, so that the next scenario runs while the hub retries it.
 pub fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
     bed.hub_env = &[("WINDLASS_RENDER_SECONDS", "3")];
     bed.restart();
