@@ -1,6 +1,6 @@
 //! Which object: what caches, queues and plans know things by.
 
-use kube_core::{Resource, ResourceExt};
+use kube_core::{ObjectMeta, Resource};
 
 /// Namespace (empty for cluster-scoped objects) and name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -33,9 +33,16 @@ impl ObjectKey {
     /// Key of an object.
     #[must_use]
     pub fn of<K: Resource>(object: &K) -> Self {
+        Self::of_metadata(object.meta())
+    }
+
+    /// Key of the object that has this metadata.
+    #[must_use]
+    pub fn of_metadata(metadata: &ObjectMeta) -> Self {
+        let name = metadata.name.as_ref().or(metadata.generate_name.as_ref());
         Self {
-            namespace: object.namespace().unwrap_or_default(),
-            name: object.name_any(),
+            namespace: metadata.namespace.clone().unwrap_or_default(),
+            name: name.cloned().unwrap_or_default(),
         }
     }
 }

@@ -18,6 +18,7 @@
 //! Applies and JSON patches can be sent again without harm, so a missing answer counts as an outage. If the read
 //! fails, too, the result is transient.
 
+mod body;
 mod requests;
 mod settle;
 mod url;
@@ -34,6 +35,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::finalizers;
 
+use self::body::Body;
+use crate::apply_body::escaped;
 use crate::error::ApiError;
 use crate::exchange::{Failure, decode};
 use crate::gate::Gate;
@@ -129,7 +132,7 @@ impl Writer {
     {
         let kind = K::DynamicType::of(object);
         let collection = url::collection::<K>(&kind, object.namespace().as_deref())?;
-        decode(&self.post(&collection, &typed_as(object, &kind)?).await?)
+        decode(&self.post(&collection, &Body::of(object, &kind)?).await?)
     }
 
     /// Replaces the metadata and spec of an object that was read before.
@@ -143,7 +146,7 @@ impl Writer {
         let kind = K::DynamicType::of(object);
         decode(
             &self
-                .put(&url_of(object)?, "", &typed_as(object, &kind)?)
+                .put(&url_of(object)?, "", &Body::of(object, &kind)?)
                 .await?,
         )
     }
@@ -198,7 +201,7 @@ impl Writer {
         let kind = K::DynamicType::of(object);
         decode(
             &self
-                .put(&url_of(object)?, "/status", &typed_as(object, &kind)?)
+                .put(&url_of(object)?, "/status", &Body::of(object, &kind)?)
                 .await?,
         )
     }
@@ -261,11 +264,7 @@ impl Writer {
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
         let collection = url::collection::<DynamicObject>(kind, object.namespace().as_deref())?;
-        decode(
-            &self
-                .post(&collection, &typed(object, &kind.api_version, &kind.kind)?)
-                .await?,
-        )
+        decode(&self.post(&collection, &Body::of(object, kind)?).await?)
     }
 
     /// Lets the server check whether it would create an object of any kind. Nothing is created.
@@ -282,8 +281,8 @@ impl Writer {
             "{collection}?fieldManager={}&fieldValidation=Ignore&dryRun=All",
             self.field_manager
         );
-        let body = typed(object, &kind.api_version, &kind.kind)?;
-        let answer = self.send(Method::POST, &url, JSON, &body).await;
+        let body = Body::of(object, kind)?;
+        let answer = self.send(Method::POST, &url, JSON, body.text).await;
         answer.map(drop).map_err(Failure::into_error)
     }
 
@@ -298,11 +297,7 @@ impl Writer {
     ) -> Result<DynamicObject, ApiError> {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
-        decode(
-            &self
-                .put(&url, "", &typed(object, &kind.api_version, &kind.kind)?)
-                .await?,
-        )
+        decode(&self.put(&url, "", &Body::of(object, kind)?).await?)
     }
 
     /// Replaces the status of an object that was read before.
@@ -317,7 +312,7 @@ impl Writer {
     ) -> Result<DynamicObject, ApiError> {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
-        let body = typed(object, &kind.api_version, &kind.kind)?;
+        let body = Body::of(object, kind)?;
         decode(&self.put(&url, "/status", &body).await?)
     }
 
@@ -358,7 +353,12 @@ impl Writer {
     ) -> Result<DynamicObject, ApiError> {
         let url =
             url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
-        let mut body = typed(object, &kind.api_version, &kind.kind)?;
+        let mut body =
+            serde_json::to_value(object).map_err(|error| ApiError::Rejected(error.to_string()))?;
+        if let Some(fields) = body.as_object_mut() {
+            fields.insert("apiVersion".to_owned(), kind.api_version.as_str().into());
+            fields.insert("kind".to_owned(), kind.kind.as_str().into());
+        }
         // The server rejects an apply that contains managedFields.
         if let Some(metadata) = body.get_mut("metadata").and_then(Value::as_object_mut) {
             metadata.remove("managedFields");
@@ -368,7 +368,8 @@ impl Writer {
             self.field_manager
         );
         let path = format!("{url}?{query}");
-        let answer = self.send(Method::PATCH, &path, APPLY, &body).await;
+        let body = escaped(&body.to_string());
+        let answer = self.send(Method::PATCH, &path, APPLY, body).await;
         decode(&answer.map_err(Failure::into_error)?)
     }
 
@@ -409,8 +410,8 @@ impl Writer {
             self.field_manager
         );
         let body =
-            serde_json::to_value(patch).map_err(|error| ApiError::Rejected(error.to_string()))?;
-        let answer = self.send(Method::PATCH, &path, JSON_PATCH, &body).await;
+            serde_json::to_string(patch).map_err(|error| ApiError::Rejected(error.to_string()))?;
+        let answer = self.send(Method::PATCH, &path, JSON_PATCH, body).await;
         let text = answer.map_err(|failure| match failure {
             Failure::Refused(status, _) if does_not_fit(&status) => {
                 ApiError::Conflict("the patch does not match the current object".to_owned())
@@ -491,29 +492,6 @@ impl Writer {
 fn url_of<K: Resource<DynamicType: KindOf<K>>>(object: &K) -> Result<String, ApiError> {
     let kind = K::DynamicType::of(object);
     url::object::<K>(&kind, object.namespace().as_deref(), &object.name_any())
-}
-
-fn typed_as<K: Resource + Serialize>(object: &K, kind: &K::DynamicType) -> Result<Value, ApiError> {
-    typed(object, &K::api_version(kind), &K::kind(kind))
-}
-
-/// The object with its type, which the API server requires and typed structs may omit.
-fn typed<K: Serialize>(object: &K, api_version: &str, kind: &str) -> Result<Value, ApiError> {
-    with_type(serde_json::to_value(object), api_version, kind)
-}
-
-fn with_type(
-    body: serde_json::Result<Value>,
-    api_version: &str,
-    kind: &str,
-) -> Result<Value, ApiError> {
-    let mut body = body.map_err(|error| ApiError::Rejected(error.to_string()))?;
-    let Some(fields) = body.as_object_mut() else {
-        return Err(ApiError::Rejected("it is not an object".to_owned()));
-    };
-    fields.insert("apiVersion".to_owned(), api_version.into());
-    fields.insert("kind".to_owned(), kind.into());
-    Ok(body)
 }
 
 /// Whether the server reports that a JSON patch can't be executed. It then returns 422 without naming an object or a

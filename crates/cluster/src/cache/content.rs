@@ -9,7 +9,7 @@ use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Delta, Kind, Object, key_of};
+use super::object::{Delta, Kind, Object};
 use super::store::{ListOutcome, Listed, Source, Store, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
@@ -83,7 +83,7 @@ impl Content {
     }
 
     pub(super) fn remove(&self, metadata: &ObjectMeta) {
-        let (key, uid) = (key_of(metadata), metadata.uid.as_deref());
+        let (key, uid) = (ObjectKey::of_metadata(metadata), metadata.uid.as_deref());
         self.change(|store| store.remove(&key, uid, version_of(metadata)));
     }
 
@@ -94,7 +94,7 @@ impl Content {
     /// One row of a list. If the cache already contains the object, the new copy is freed at once, so that listing a
     /// large kind again does not need twice the memory.
     pub(super) fn row(&self, object: Arc<dyn Object>) -> Listed {
-        let key = key_of(object.metadata());
+        let key = ObjectKey::of_metadata(object.metadata());
         let is_known = self.store.read().has(&key, &*object);
         (key, (!is_known).then_some(object))
     }

@@ -39,15 +39,6 @@ pub(super) fn typed<K: Send + Sync + 'static>(object: Arc<dyn Object>) -> Option
     (object as Arc<dyn Any + Send + Sync>).downcast().ok()
 }
 
-/// The same as [`ObjectKey::of`].
-pub(super) fn key_of(metadata: &ObjectMeta) -> ObjectKey {
-    let name = metadata.name.as_ref().or(metadata.generate_name.as_ref());
-    ObjectKey {
-        namespace: metadata.namespace.clone().unwrap_or_default(),
-        name: name.cloned().unwrap_or_default(),
-    }
-}
-
 /// Removes what no reader of a cache needs.
 pub(super) fn trim_metadata(metadata: &mut ObjectMeta) {
     metadata.managed_fields = None;

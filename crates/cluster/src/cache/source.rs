@@ -13,8 +13,9 @@ use kube::core::{DynamicObject, ListMeta, PartialObjectMeta, Request, Status};
 use kube::runtime::watcher;
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use windlass_api::ObjectKey;
 
-use super::object::{Kind, Object, key_of};
+use super::object::{Kind, Object};
 use super::{Unreadable, field};
 use crate::error::{ApiError, chain};
 
@@ -226,6 +227,9 @@ struct Line<'a> {
 }
 
 fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
+    if let Some(Ok(object)) = changed_object(line).map(|text| kind.decode(text)) {
+        return Ok(Event::Put(Sent::Object(object)));
+    }
     let line: Line = serde_json::from_str(line).map_err(|error| ApiError::unreadable(&error))?;
     let object = line.object.get();
     match line.type_ {
@@ -245,6 +249,17 @@ fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
     }
 }
 
+/// The object of an event that has the API server's usual form. This saves a second pass over the line. For any
+/// other form, the result is none or is not valid JSON.
+fn changed_object(line: &str) -> Option<&str> {
+    let starts = [
+        r#"{"type":"MODIFIED","object":"#,
+        r#"{"type":"ADDED","object":"#,
+    ];
+    let rest = starts.iter().find_map(|start| line.strip_prefix(start))?;
+    rest.strip_suffix('}')
+}
+
 fn bare(text: &str) -> Result<Bare, ApiError> {
     serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
 }
@@ -259,7 +274,7 @@ fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
     metadata.managed_fields = None;
     Ok(Sent::Unreadable(Unreadable {
         resource: of.resource.clone(),
-        key: key_of(&metadata),
+        key: ObjectKey::of_metadata(&metadata),
         metadata: Box::new(metadata),
         error: describe_error(text, &error, of.is_secret),
     }))
@@ -353,6 +368,23 @@ mod tests {
             found.error,
             "stringData.password: it is not what this version expects"
         );
+    }
+
+    #[test]
+    fn an_event_is_read_in_any_form() {
+        let object = r#"{"metadata":{"name":"a"},"spec":{}}"#;
+        for line in [
+            format!(r#"{{"type":"ADDED","object":{object}}}"#),
+            format!(r#"{{"type":"MODIFIED","object":{object}}}"#),
+            format!(r#"{{"type":"MODIFIED","object":{object},"more":{{}}}}"#),
+            format!(r#"{{"object": {object}, "type": "ADDED"}}"#),
+        ] {
+            let found = event(&line, &CacheOptions::<Sample>::default(), &of("samples"));
+            let Ok(Event::Put(Sent::Object(found))) = found else {
+                panic!("{line} was not read");
+            };
+            assert_eq!(found.metadata().name.as_deref(), Some("a"));
+        }
     }
 
     #[test]

@@ -17,7 +17,7 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Delta, Kind, Object, key_of};
+use super::object::{Delta, Kind, Object};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;
@@ -190,7 +190,7 @@ impl Store {
 
     /// Adds an object. None if that changes nothing.
     pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: Source) -> Option<Delta> {
-        let key = key_of(object.metadata());
+        let key = ObjectKey::of_metadata(object.metadata());
         if source == Source::Own && is_gone(&*object) {
             return self.remove(
                 &key,

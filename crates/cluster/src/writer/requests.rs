@@ -8,8 +8,8 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
-use super::{APPLY, JSON, Propagation, Writer, settle, url};
-use crate::apply_body::escaped;
+use super::body::Body;
+use super::{JSON, Propagation, Writer, settle, url};
 use crate::error::ApiError;
 use crate::exchange::{Failure, decode, exchange};
 use crate::failpoint;
@@ -25,7 +25,7 @@ impl Writer {
     pub(super) fn post<'a>(
         &'a self,
         collection: &'a str,
-        body: &'a Value,
+        body: &'a Body<'a>,
     ) -> BoxFuture<'a, Result<String, ApiError>> {
         self.post_and_settle(collection, body).boxed()
     }
@@ -34,7 +34,7 @@ impl Writer {
         &'a self,
         url: &'a str,
         subresource: &'a str,
-        body: &'a Value,
+        body: &'a Body<'a>,
     ) -> BoxFuture<'a, Result<String, ApiError>> {
         self.put_and_settle(url, subresource, body).boxed()
     }
@@ -73,21 +73,15 @@ impl Writer {
         method: Method,
         path: &'a str,
         content_type: &'a str,
-        body: &'a Value,
+        body: String,
     ) -> BoxFuture<'a, Result<String, Failure>> {
         Box::pin(async move {
-            let unsent = |error: String| Failure::Unsent(ApiError::Rejected(error));
-            let mut body =
-                serde_json::to_string(body).map_err(|error| unsent(error.to_string()))?;
-            if content_type == APPLY {
-                body = escaped(&body);
-            }
             let request = Request::builder()
                 .method(method)
                 .uri(path)
                 .header(http::header::CONTENT_TYPE, content_type)
                 .body(body.into_bytes())
-                .map_err(|error| unsent(error.to_string()))?;
+                .map_err(|error| Failure::Unsent(ApiError::Rejected(error.to_string())))?;
             let exchange = exchange(&self.client, request, self.timeout);
             self.gate.pass(failpoint::pass(path, exchange)).await
         })
@@ -98,7 +92,7 @@ impl Writer {
         &self,
         method: Method,
         path: &str,
-        body: &Value,
+        body: String,
     ) -> Result<String, Failure> {
         let text = self.send(method, path, JSON, body).await?;
         decode::<T>(&text).map_err(Failure::Lost)?;
@@ -109,24 +103,28 @@ impl Writer {
         self.read(url).await?.as_deref().map(decode).transpose()
     }
 
-    async fn post_and_settle(&self, collection: &str, body: &Value) -> Result<String, ApiError> {
+    async fn post_and_settle(&self, collection: &str, body: &Body<'_>) -> Result<String, ApiError> {
         let path = format!(
             "{collection}?fieldManager={}&fieldValidation=Ignore",
             self.field_manager
         );
-        let lost = match self.send_checked::<Answer>(Method::POST, &path, body).await {
+        let lost = match self
+            .send_checked::<Answer>(Method::POST, &path, body.text.clone())
+            .await
+        {
             Err(Failure::Lost(error)) => error,
             other => return other.map_err(Failure::into_error),
         };
         // If the server was to generate the name, the object can't be read.
-        let Some(name) = body.pointer("/metadata/name").and_then(Value::as_str) else {
+        let Some(name) = &body.metadata.name else {
             return Err(lost);
         };
+        let sent: Value = decode(&body.text)?;
         match self
             .read_value(&url::in_collection(collection, name)?)
             .await
         {
-            Ok(Some(live)) if settle::shows(&live, body) => Ok(live.to_string()),
+            Ok(Some(live)) if settle::shows(&live, &sent) => Ok(live.to_string()),
             _ => Err(lost),
         }
     }
@@ -135,13 +133,10 @@ impl Writer {
         &self,
         url: &str,
         subresource: &str,
-        body: &Value,
+        body: &Body<'_>,
     ) -> Result<String, ApiError> {
         // Without it, the server would overwrite any current state.
-        let Some(version) = body
-            .pointer("/metadata/resourceVersion")
-            .and_then(Value::as_str)
-        else {
+        let Some(version) = body.metadata.resource_version.as_deref() else {
             return Err(ApiError::Rejected(
                 "an object is replaced as it was read, with its resourceVersion".to_owned(),
             ));
@@ -150,7 +145,10 @@ impl Writer {
             "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
             self.field_manager
         );
-        let lost = match self.send_checked::<Answer>(Method::PUT, &path, body).await {
+        let lost = match self
+            .send_checked::<Answer>(Method::PUT, &path, body.text.clone())
+            .await
+        {
             Err(Failure::Lost(error)) => error,
             other => return other.map_err(Failure::into_error),
         };
@@ -183,7 +181,7 @@ impl Writer {
             body["preconditions"] = preconditions.clone();
         }
         let error = match self
-            .send_checked::<IgnoredAny>(Method::DELETE, url, &body)
+            .send_checked::<IgnoredAny>(Method::DELETE, url, body.to_string())
             .await
         {
             Ok(_) => return Ok(()),
