@@ -1,7 +1,7 @@
 //! What the dashboard costs, measured in headless Chromium with a real API server and the release binary:
 //!
 //! ```text
-//! cargo build --release
+//! cargo build --release --package windlass
 //! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example dashboard_figures
 //! ```
 //!

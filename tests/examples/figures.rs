@@ -1,7 +1,7 @@
 //! What things cost, measured on a real fleet with the release binary:
 //!
 //! ```text
-//! cargo build --release
+//! cargo build --release --package windlass
 //! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example figures
 //! ```
 //!

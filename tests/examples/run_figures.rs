@@ -1,7 +1,7 @@
 //! What update runs cost, measured with the release binary and played agents:
 //!
 //! ```text
-//! cargo build --release
+//! cargo build --release --package windlass
 //! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example run_figures
 //! ```
 //!

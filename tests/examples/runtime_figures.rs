@@ -1,7 +1,7 @@
 //! What a thousand Runtimes cost their operator, measured with the release binary:
 //!
 //! ```text
-//! cargo build --release
+//! cargo build --release --package windlass
 //! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example runtime_figures
 //! ```
 //!

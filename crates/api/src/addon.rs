@@ -13,6 +13,8 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 pub use self::chart::{AddonChart, ChartSpec, ChartVersion};
 pub use self::placed::{Addon, AddonSpec, AddonStatus, RenderedEnvelope};
 
@@ -142,6 +144,7 @@ pub struct SecretReference {
 pub struct RepositoryStatus {
     /// Ready, Synced, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Generation that this status describes.
@@ -149,6 +152,7 @@ pub struct RepositoryStatus {
     pub observed_generation: Option<i64>,
     /// When the hub last read the repository.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_successful_fetch_time: Option<Time>,
     /// Digest of the settings of the last successful read: url, charts, TLS options and Secrets. It reveals nothing
     /// about the content of the Secrets. A read with other settings does not prove that the current ones work.
@@ -159,9 +163,11 @@ pub struct RepositoryStatus {
     pub attempted_spec_digest: Option<String>,
     /// When the hub last read the repository and wrote all AddonCharts.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_successful_sync_time: Option<Time>,
     /// When the next attempt is due. If unset, it is due now.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub next_sync_time: Option<Time>,
     /// Number of consecutive failed attempts to read the repository. The count stops at 5.
     #[serde(skip_serializing_if = "Option::is_none")]

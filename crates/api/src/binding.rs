@@ -9,6 +9,7 @@ use crate::placement::{
     ApplyStrategy, DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, NamespacedName,
 };
+use crate::schema;
 use crate::snapshot::ClusterDecision;
 
 /// ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
@@ -138,6 +139,7 @@ pub struct BindingStatus {
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
     /// RolloutStarted, Overridden, WorkSynchronized, Applied, Available, DiffReported.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.
@@ -149,6 +151,7 @@ pub struct BindingStatus {
     /// Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready
     /// or has no desired state. The placement's spec.strategy.timeout counts from this time.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub processing_since: Option<Time>,
     /// Extension: digest (hex SHA-256) of the desired state that processingSince refers to.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -6,6 +6,8 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 /// ClusterResourcePlacementEviction removes the resources of a ClusterResourcePlacement from one cluster, within the
 /// placement's disruption budget.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -73,6 +75,7 @@ impl EvictionSpec {
 pub struct EvictionStatus {
     /// Valid, Executed.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: UID of the binding that this eviction deletes. The hub records it before it requests the deletion.
     /// Once that binding is deleted, the eviction counts as executed, even if the cluster has received resources since.
@@ -103,6 +106,7 @@ pub struct DisruptionBudgetSpec {
     /// Maximum number of unavailable clusters: a number, or a percentage of the placement's target count, rounded up.
     /// Not allowed for PickAll, which has no target count.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0",
          "message": "maxUnavailable must be a non-negative number or a percentage from 0% to 100%"}]))]
@@ -110,6 +114,7 @@ pub struct DisruptionBudgetSpec {
     /// Minimum number of clusters that must stay available: a number, or a percentage of the placement's target count,
     /// rounded up. Must be a number for PickAll.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0",
          "message": "minAvailable must be a non-negative number or a percentage from 0% to 100%"}]))]

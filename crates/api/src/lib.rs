@@ -34,6 +34,7 @@ pub mod quantity;
 pub mod raw;
 pub mod run;
 pub mod runtime;
+pub mod schema;
 pub mod scoped;
 pub mod snapshot;
 pub mod status_copy;

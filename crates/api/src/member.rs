@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::placement::TaintEffect;
+use crate::schema;
 
 /// MemberCluster is a cluster that has joined the fleet or will join it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -168,6 +169,7 @@ impl Leaving {
 pub struct MemberClusterStatus {
     /// ReadyToJoin, Joined, Healthy and more.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Properties by name, such as `kubernetes-fleet.io/node-count`.
@@ -191,6 +193,7 @@ pub struct PropertyValue {
     /// Value of the property. Must be a quantity if selectors use it.
     pub value: String,
     /// When the value was observed.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
 }
 
@@ -200,15 +203,19 @@ pub struct PropertyValue {
 pub struct ResourceUsage {
     /// Total capacity of all nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<BTreeMap<String, schema::Quantity>>")]
     pub capacity: Option<BTreeMap<String, Quantity>>,
     /// Resources that pods may use.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<BTreeMap<String, schema::Quantity>>")]
     pub allocatable: Option<BTreeMap<String, Quantity>>,
     /// Resources that pods have not requested.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<BTreeMap<String, schema::Quantity>>")]
     pub available: Option<BTreeMap<String, Quantity>>,
     /// When the usage was observed.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub observation_time: Option<Time>,
 }
 
@@ -221,9 +228,11 @@ pub struct AgentStatus {
     pub type_: String,
     /// Joined, Healthy.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Time of the last heartbeat from the member.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_received_heartbeat: Option<Time>,
 }

@@ -9,6 +9,8 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 pub use self::policy::*;
 pub use self::status::*;
 pub use self::strategy::*;
@@ -118,6 +120,7 @@ pub struct ResourceSelectorTerm {
     pub name: Option<String>,
     /// Selects objects by label. If you set neither a name nor a selector, every object of the kind matches.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::LabelSelector>")]
     pub label_selector: Option<LabelSelector>,
     /// For a Namespace: whether its contents come along.
     #[serde(skip_serializing_if = "Option::is_none")]

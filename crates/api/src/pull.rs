@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::member::{AgentStatus, PropertyValue, ResourceUsage};
 use crate::placement::{ApplyStrategy, PatchDetail, ReportBackStrategy};
 use crate::raw::RawObject;
+use crate::schema;
 
 /// InternalMemberCluster tells a member's agent whether the cluster belongs to the fleet, and holds the agent's
 /// reports.
@@ -92,6 +93,7 @@ impl From<MembershipState> for String {
 pub struct InternalMemberClusterStatus {
     /// Conditions that show whether the agent could collect the properties.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     pub conditions: Option<Vec<Condition>>,
     /// Properties by name, such as `kubernetes-fleet.io/node-count`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -149,6 +151,7 @@ pub struct WorkloadTemplate {
 #[serde(rename_all = "camelCase")]
 pub struct WorkStatus {
     /// Applied, Available, DiffReported, StatusTrimmed.
+    #[schemars(with = "Vec<schema::Condition>")]
     pub conditions: Vec<Condition>,
     /// One entry per object.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -162,6 +165,7 @@ pub struct ManifestCondition {
     /// Identifies the object.
     pub identifier: WorkResourceIdentifier,
     /// Applied, Available, DiffReported.
+    #[schemars(with = "Vec<schema::Condition>")]
     pub conditions: Vec<Condition>,
     /// Changes made to the object on the member.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -206,10 +210,12 @@ pub struct WorkResourceIdentifier {
 #[serde(rename_all = "camelCase")]
 pub struct DriftDetails {
     /// When the drift was last checked.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
     /// Generation of the member's object.
     pub observed_in_member_cluster_generation: i64,
     /// When the drift was first seen.
+    #[schemars(with = "schema::Time")]
     pub first_drifted_observed_time: Time,
     /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -221,11 +227,13 @@ pub struct DriftDetails {
 #[serde(rename_all = "camelCase")]
 pub struct DiffDetails {
     /// When the difference was last checked.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
     /// Generation of the member's object. Unset when it does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_in_member_cluster_generation: Option<i64>,
     /// When the difference was first seen.
+    #[schemars(with = "schema::Time")]
     pub first_diffed_observed_time: Time,
     /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -240,5 +248,6 @@ pub struct BackReportedStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_status: Option<RawObject>,
     /// When the status was observed.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
 }

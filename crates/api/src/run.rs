@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::placement::{ApplyStrategy, NamespacedName};
+use crate::schema;
 
 /// Name of the stage that removes what is no longer placed.
 pub const DELETION_STAGE: &str = "kubernetes-fleet.io/deleteStage";
@@ -123,6 +124,7 @@ pub enum MembershipChanges {
 pub struct FailureThreshold {
     /// How many clusters may fail: a number, or a percentage of the clusters of the stage or run, rounded
     /// down. The run stops when more have failed.
+    #[schemars(with = "schema::IntOrString")]
     #[schemars(extend("pattern" = "^(100|[1-9]?[0-9])%$"))]
     pub max_failures: IntOrString,
     /// Kinds of failure to count. Defaults to all kinds.
@@ -190,6 +192,7 @@ pub struct UpdateRunStatus {
     pub deletion_stage_status: Option<StageStatus>,
     /// Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: names of the clusters chosen after the run was initialized. They wait for the next run.
@@ -220,12 +223,15 @@ pub struct StageStatus {
     pub after_stage_task_status: Option<Vec<TaskStatus>>,
     /// When the stage started to update its first cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub start_time: Option<Time>,
     /// When the stage finished.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub end_time: Option<Time>,
     /// Progressing, Succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }
@@ -244,6 +250,7 @@ pub struct ClusterStatus {
     pub cluster_resource_override_snapshots: Option<Vec<String>>,
     /// Started, Succeeded; extensions: Skipped, InReach.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: state of the cluster before the run updated it. Unset if the run has not updated it.
@@ -281,6 +288,7 @@ pub struct TaskStatus {
     pub approval_request_name: Option<String>,
     /// ApprovalRequestCreated, ApprovalRequestApproved; WaitTimeElapsed.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }
@@ -315,6 +323,7 @@ pub struct StageConfig {
     pub name: String,
     /// Selects the stage's clusters by label. An empty selector matches all clusters. If unset, it matches none.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::LabelSelector>")]
     pub label_selector: Option<LabelSelector>,
     /// Key of a label with an integer value. The stage sorts its clusters by that value, then by name.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -322,6 +331,7 @@ pub struct StageConfig {
     /// Number of clusters to update at once: a number, or a percentage of the stage's clusters, rounded down but at
     /// least 1. Defaults to 1.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("default" = 1, "pattern" = "^(100|[1-9][0-9]?)%$"))]
     pub max_concurrency: Option<IntOrString>,
     /// Tasks that run before the stage updates its first cluster.
@@ -406,6 +416,7 @@ pub struct ApprovalRequestSpec {
 pub struct ApprovalRequestStatus {
     /// A person sets Approved. The hub sets ApprovalAccepted.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: the user who approved. Admission records the name from the API request, so users can't claim another

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::placement::PlacementPolicy;
 use crate::raw::RawObject;
+use crate::schema;
 
 /// ClusterSchedulingPolicySnapshot is one version of a placement's policy, with the decisions made for it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -49,6 +50,7 @@ pub struct PolicySnapshotStatus {
     pub observed_crp_generation: i64,
     /// `Scheduled`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Selected clusters and some of the others, with the reasons.
@@ -117,6 +119,7 @@ pub struct ResourceSnapshotSpec {
 pub struct ResourceSnapshotStatus {
     /// Conditions.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }

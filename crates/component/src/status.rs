@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::policy::{AdoptionPolicy, DeletePolicy, ReconcilePolicy, UpdatePolicy};
+use windlass_api::schema;
 
 /// Type of the only condition that is always present.
 pub const READY: &str = "Ready";
@@ -112,24 +113,29 @@ pub struct ComponentStatus {
     pub applied_generation: Option<i64>,
     /// When it was last reconciled. Updated with any other status change, or every five minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_observed_at: Option<Time>,
     /// When it last became ready.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_applied_at: Option<Time>,
     /// Digest of all inputs to the desired state. It remains after the component is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
     /// When processing started. Absent once the component is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub processing_since: Option<Time>,
     /// When processing times out. Absent unless the component is progressing.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub processing_deadline: Option<Time>,
     /// How many times the desired state has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<i64>,
     /// Ready, and at most one of Reconciling and Stalled; those two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// The state of the component.
@@ -225,6 +231,7 @@ pub struct InventoryItem {
     pub status: Option<String>,
     /// When it was last applied.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub last_applied_at: Option<Time>,
     /// UID of the applied object. If the live object has another UID, somebody else created it.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -5,6 +5,8 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 /// AddonChart lists the versions of one chart in an AddonRepository. Only the hub writes it.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
@@ -69,6 +71,7 @@ pub struct ChartVersion {
     pub digest: Option<String>,
     /// Creation time that the repository reports.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub created: Option<Time>,
     /// Version of the application in the chart.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::placement::{PlacementPolicy, RolloutStrategy};
 use crate::raw::any_object;
+use crate::schema;
 
 /// Addon renders a chart from an AddonRepository with the given values and places it on member clusters.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -198,6 +199,7 @@ pub struct InlinePlacement {
 pub struct AddonStatus {
     /// Ready, Rendered, and at most one of Reconciling and Stalled. The last two are absent when they do not apply.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Generation that this status describes.
@@ -221,6 +223,7 @@ pub struct AddonStatus {
     pub render_digest: Option<String>,
     /// When the hub rendered the chart.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub rendered_at: Option<Time>,
     /// Version of Helm that rendered the chart.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -249,12 +252,14 @@ pub struct AddonStatus {
     pub consecutive_failures: Option<i32>,
     /// When the hub retries after a failed attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub next_attempt_time: Option<Time>,
     /// Name of the ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub placement: Option<String>,
     /// Time since which the Addon has not been ready in its desired state. Unset while it is ready.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Time>")]
     pub processing_since: Option<Time>,
     /// Digest (hex SHA-256) of the current or most recent desired state: the spec, the chart chosen for it and the
     /// rendered output.

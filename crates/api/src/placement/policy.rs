@@ -4,6 +4,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 /// Where resources go.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -90,6 +92,7 @@ pub struct PreferredClusterSelector {
 pub struct ClusterSelectorTerm {
     /// Labels of the MemberCluster.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::LabelSelector>")]
     pub label_selector: Option<LabelSelector>,
     /// Numeric requirements on cluster properties. Allowed only in required terms.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -4,6 +4,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 /// The selected resources and their state, overall and per cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -22,6 +24,7 @@ pub struct PlacementStatus {
     pub observed_generation: Option<i64>,
     /// Conditions of the placement as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }
@@ -113,6 +116,7 @@ pub struct PerClusterPlacementStatus {
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
     /// The cluster's conditions.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     pub conditions: Option<Vec<Condition>>,
 }
 
@@ -136,6 +140,7 @@ pub struct FailedResourcePlacement {
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
     /// The condition that is not True.
+    #[schemars(with = "schema::Condition")]
     pub condition: Condition,
 }
 
@@ -158,10 +163,12 @@ pub struct DriftedResourcePlacement {
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
     /// When the drift was last checked.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
     /// Generation of the member's object.
     pub target_cluster_observed_generation: i64,
     /// When the drift was first seen.
+    #[schemars(with = "schema::Time")]
     pub first_drifted_observed_time: Time,
     /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -176,11 +183,13 @@ pub struct DiffedResourcePlacement {
     #[serde(flatten)]
     pub identifier: ResourceIdentifier,
     /// When the difference was last checked.
+    #[schemars(with = "schema::Time")]
     pub observation_time: Time,
     /// Generation of the member's object. Unset when it does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target_cluster_observed_generation: Option<i64>,
     /// When the difference was first seen.
+    #[schemars(with = "schema::Time")]
     pub first_diffed_observed_time: Time,
     /// Fields that differ.
     #[serde(skip_serializing_if = "Option::is_none")]

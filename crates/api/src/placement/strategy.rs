@@ -4,6 +4,8 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::schema;
+
 /// How changes reach the clusters.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -80,10 +82,12 @@ pub enum RolloutStrategyType {
 pub struct RollingUpdateConfig {
     /// Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("default" = "25%", "pattern" = "^((100|[0-9]{1,2})%|[0-9]+)$"))]
     pub max_unavailable: Option<IntOrString>,
     /// Extra clusters allowed above the target: a number, or a percentage of it, rounded up.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("default" = "25%", "pattern" = "^((100|[0-9]{1,2})%|[0-9]+)$"))]
     pub max_surge: Option<IntOrString>,
     /// Seconds before resources whose readiness can't be tracked count as ready.

@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use crate::cel::{is_label_value, is_qualified_name};
+use crate::schema;
 
 /// What a pod needs and may use.
 // A rule for all resources exceeds the cost limit of Kubernetes 1.30. The Deployment's validation checks the others.
@@ -105,6 +106,7 @@ pub struct Scheduling {
     pub tolerations: Option<Vec<Toleration>>,
     /// Node and pod affinity, as in a pod spec.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::Affinity>")]
     pub affinity: Option<Affinity>,
 }
 
