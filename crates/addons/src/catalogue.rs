@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use windlass_api::addon::chart::Unavailable;
 use windlass_api::addon::{ChartSpec, ChartVersion};
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::text::start_chars;
 use windlass_status::Digest;
 
@@ -152,7 +153,7 @@ impl<'a> Collector<'a> {
         Catalogue {
             charts: charts
                 .map(|(name, gathered)| (name, gathered.finish()))
-                .collect(),
+                .collect_map(),
             skipped: self.skipped,
         }
     }
@@ -262,7 +263,7 @@ pub fn chart_spec(
         })
         .collect();
     versions.extend(gone);
-    versions.sort_by_key(|version| Reverse(Loose::parse(&version.version)));
+    versions.stable_sort_by_key(|version| Reverse(Loose::parse(&version.version)));
     let mut size: usize = versions.iter().map(size_of).sum();
     let mut at = versions.len();
     while size > CHART_LIMIT && at > 0 {

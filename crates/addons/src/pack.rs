@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Map, Value, json};
+use windlass_api::collections::CollectMap;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
 use windlass_api::text::start_chars;
@@ -173,7 +174,7 @@ pub fn pack(
                 data: items
                     .into_iter()
                     .map(|item| (item.key, item.object))
-                    .collect(),
+                    .collect_map(),
             }
         }));
     }

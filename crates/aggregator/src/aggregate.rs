@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_api::Condition;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::{
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
@@ -277,7 +278,7 @@ pub(crate) fn position(scope: Scope, type_: &str) -> Option<usize> {
 }
 
 fn order(scope: Scope, list: &mut [Condition]) {
-    list.sort_by(|a, b| {
+    list.stable_sort_by(|a, b| {
         let place = |condition: &Condition| position(scope, &condition.type_).unwrap_or(usize::MAX);
         place(a).cmp(&place(b)).then_with(|| a.type_.cmp(&b.type_))
     });
@@ -307,7 +308,7 @@ fn split(decisions: &[ClusterDecision]) -> (Vec<&ClusterDecision>, Vec<&ClusterD
     let (mut chosen, mut refused): (Vec<_>, Vec<_>) =
         decisions.iter().partition(|decision| decision.selected);
     for list in [&mut chosen, &mut refused] {
-        list.sort_by(|a, b| (&a.cluster_name, &a.reason).cmp(&(&b.cluster_name, &b.reason)));
+        list.stable_sort_by(|a, b| (&a.cluster_name, &a.reason).cmp(&(&b.cluster_name, &b.reason)));
     }
     chosen.dedup_by(|a, b| a.cluster_name == b.cluster_name);
     (chosen, refused)

@@ -1,6 +1,7 @@
 //! Limits the size of the placement object, so that etcd accepts it (docs/design.md#size-of-a-status).
 
 use serde::Serialize;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::raw::stored_size;
 
@@ -36,7 +37,7 @@ pub fn fit(entries: Vec<Ranked>, room: usize) -> (Vec<PerClusterPlacementStatus>
         return (entries.into_iter().map(|ranked| ranked.entry).collect(), 0);
     }
     let mut order: Vec<usize> = (0..entries.len()).collect();
-    order.sort_by_key(|at| entries[*at].class); // The sort is stable, so entries stay sorted by name within a class.
+    order.stable_sort_by_key(|at| entries[*at].class); // Entries stay sorted by name within a class.
     let mut room = room;
     let mut taken = vec![false; entries.len()];
     for at in order {

@@ -11,6 +11,7 @@
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, Reason, SCHEDULED, Stage, Status};
 use windlass_api::placement::{PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType};
 use windlass_api::scoped::Binding;
@@ -318,6 +319,6 @@ fn sorted<T: Clone>(
     identity: impl Fn(&T) -> &ResourceIdentifier,
 ) -> Option<Vec<T>> {
     let mut items: Vec<&T> = list.filter(|items| !items.is_empty())?.iter().collect();
-    items.sort_by(|a, b| identity(a).cmp(identity(b)));
+    items.stable_sort_by(|a, b| identity(a).cmp(identity(b)));
     Some(items.into_iter().take(LIST_LIMIT).cloned().collect())
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status};
 use windlass_api::scoped::Scope;
 
@@ -205,7 +206,7 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     // The sort is stable. With equal counts, the shorter index comes first, so that 2 comes before 10.
-    groups.sort_by_key(|(index, count)| {
+    groups.stable_sort_by_key(|(index, count)| {
         (
             index.is_none(),
             std::cmp::Reverse(*count),

@@ -18,6 +18,8 @@
 pub mod addon;
 pub mod binding;
 mod cel;
+#[doc(hidden)]
+pub mod collections;
 pub mod conditions;
 pub mod crd;
 pub mod eviction;

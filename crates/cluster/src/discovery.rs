@@ -18,6 +18,7 @@ use kube::core::{ApiResource, GroupVersion, GroupVersionKind};
 use parking_lot::RwLock;
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
+use windlass_api::collections::StableSort;
 
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
@@ -88,7 +89,7 @@ impl Kinds {
     fn all(&self) -> AllKinds {
         let known = self.known.values().filter(|kind| kind.preferred);
         let mut preferred: Vec<KnownKind> = known.cloned().collect();
-        preferred.sort_by(|a, b| {
+        preferred.stable_sort_by(|a, b| {
             (&a.resource.group, &a.resource.kind).cmp(&(&b.resource.group, &b.resource.kind))
         });
         AllKinds {

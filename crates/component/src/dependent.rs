@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde_json::{Value, json};
+use windlass_api::collections::CollectMap;
 use windlass_cluster::discovery::KnownKind;
 use windlass_member::manifest::{Manifest, ManifestId};
 use windlass_status::Digest;
@@ -347,7 +348,7 @@ fn check(all: &[Dependent]) -> Result<(), Error> {
         .iter()
         .filter(|one| is_namespace(one.id()))
         .map(|one| (one.id().name.as_str(), one))
-        .collect();
+        .collect_map();
     for one in all {
         let namespace = one.id().namespace.as_deref();
         let home = namespace.and_then(|name| namespaces.get(name).copied());

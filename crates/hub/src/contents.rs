@@ -7,6 +7,7 @@ use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_cluster::ApiError;
 use windlass_plan::content::{Content, hashes_of, sources_of};
@@ -116,7 +117,7 @@ impl Contents {
         // The parts are not in the order of the selection.
         opened
             .selected
-            .sort_by_cached_key(|object| order::key(&id_of(object)));
+            .stable_sort_by_key(|object| order::key(&id_of(object)));
         let content = Arc::new(opened.into_content(placement.clone(), (index, group), hashes));
         self.keep(&placement, uid, &content);
         Ok(Some(content))

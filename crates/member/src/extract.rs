@@ -10,6 +10,7 @@
 
 use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_status::managed_fields::{lookup, unite};
 
@@ -97,7 +98,7 @@ fn owned(fields: &Map<String, Value>, theirs: &Map<String, Value>, value: &Value
                     Some((place, owned))
                 })
                 .collect();
-            items.sort_by_key(|(place, _)| *place);
+            items.stable_sort_by_key(|(place, _)| *place);
             items.into_iter().map(|(_, item)| item).collect()
         }
         _ => {
@@ -105,7 +106,7 @@ fn owned(fields: &Map<String, Value>, theirs: &Map<String, Value>, value: &Value
                 let name = key.strip_prefix("f:")?;
                 Some((name.to_owned(), owned))
             });
-            Value::Object(named.collect())
+            Value::Object(named.collect_map())
         }
     }
 }

@@ -2,6 +2,7 @@
 //! object into its manifest. Pure.
 
 use serde_json::{Value, json};
+use windlass_api::collections::StableSort;
 use windlass_status::managed_fields::{Fields, lookup};
 
 use crate::schema::{Schema, identity};
@@ -42,7 +43,7 @@ pub(crate) fn of_fields(
 ) -> Vec<Vec<Step>> {
     let mut elements: Vec<_> = fields.iter().filter(|(key, _)| *key != ".").collect();
     // Items are inserted at their positions, so they must be in the order of the live list.
-    elements.sort_by_cached_key(|(element, _)| position(element, live));
+    elements.stable_sort_by_key(|(element, _)| position(element, live));
     let mut paths = Vec::new();
     for (element, below) in elements {
         let (Some(below), Some(live)) = (below.as_object(), lookup(element, live)) else {

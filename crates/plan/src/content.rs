@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::Value;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Snapshot;
 use windlass_api::{ObjectKey, labels};
@@ -47,7 +48,7 @@ impl Content {
 #[must_use]
 pub fn hashes_of(objects: &[Value]) -> ResourceHashes {
     let mut sorted: Vec<&Value> = objects.iter().collect();
-    sorted.sort_by_cached_key(|object| order::key(&id_of(&identifier_in(object))));
+    sorted.stable_sort_by_key(|object| order::key(&id_of(&identifier_in(object))));
     ResourceHashes::of(sorted.iter().copied())
 }
 

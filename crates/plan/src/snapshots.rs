@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::scoped::Snapshot;
 use windlass_api::scoped::SnapshotMeta;
@@ -137,7 +138,7 @@ impl Groups {
         let complete = self.0.iter().filter(|(_, group)| group.is_complete());
         complete
             .map(|(index, group)| (*index, group.hash().unwrap_or_default().to_owned()))
-            .collect()
+            .collect_map()
     }
 
     /// The groups, by index.

@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::collections::StableSort;
 use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
@@ -128,7 +129,7 @@ fn unpack(
         return;
     };
     let mut entries: Vec<_> = data.into_iter().collect();
-    entries.sort_by(|a, b| a.0.cmp(&b.0));
+    entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
     for (name, manifest) in entries {
         let id = ObjectId::of(&manifest);
         let fault =

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::DynamicObject;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason, ManifestReason, SCALED_TO_ZERO, Stage, Status};
 use windlass_api::placement::{EnvelopeIdentifier, FailedResourcePlacement, ResourceIdentifier};
 use windlass_status::conditions::{NewCondition, status};
@@ -57,7 +58,7 @@ pub struct Failure<'a> {
 #[must_use]
 pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
     let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(failure).collect();
-    failed.sort_by(|a, b| a.id.cmp(b.id));
+    failed.stable_sort_by(|a, b| a.id.cmp(b.id));
     let not_applied: Vec<&Failure<'_>> = failed
         .iter()
         .filter(|failure| failure.stage == Stage::Applied)

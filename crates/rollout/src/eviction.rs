@@ -8,6 +8,7 @@ use std::fmt;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, EvictionReason, Status};
 use windlass_api::eviction::{ClusterResourcePlacementEviction, DisruptionBudgetSpec};
 use windlass_api::labels;
@@ -215,7 +216,7 @@ pub fn plan_evictions(view: &EvictionView<'_>, now: Timestamp) -> EvictionPlan {
     let age = |e: &ClusterResourcePlacementEviction| {
         e.metadata.creation_timestamp.as_ref().map(|time| time.0)
     };
-    open.sort_by(|a, b| (age(a), &a.metadata.name).cmp(&(age(b), &b.metadata.name)));
+    open.stable_sort_by(|a, b| (age(a), &a.metadata.name).cmp(&(age(b), &b.metadata.name)));
     let mut ledger = Ledger {
         view,
         now,

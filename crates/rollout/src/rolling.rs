@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 
 use crate::ledger::Ledger;
 use crate::view::{Readiness, RollingView, RolloutBinding};
@@ -72,7 +73,7 @@ pub struct RollingPlan {
 #[must_use]
 pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
     let mut bindings: Vec<_> = view.bindings.iter().filter(|b| !b.deleting).collect();
-    bindings.sort_by_key(|b| b.name);
+    bindings.stable_sort_by_key(|b| b.name);
     let mut ledger = Ledger::new(view, now);
     let mut plan = RollingPlan::default();
 
@@ -212,7 +213,7 @@ fn bind<'a>(bindings: &[&RolloutBinding<'a>], ledger: &mut Ledger<'a>, plan: &mu
         .filter(|b| b.state == BindingState::Scheduled && !b.waits)
         .collect();
     // The sort is stable, so bindings stay sorted by name within each class.
-    candidates.sort_by_key(|b| b.readiness == Readiness::Unreachable);
+    candidates.stable_sort_by_key(|b| b.readiness == Readiness::Unreachable);
     for binding in candidates {
         if !ledger.is_leaving(binding.cluster) && ledger.add(binding.cluster) {
             plan.bind.push(binding.name.to_owned());

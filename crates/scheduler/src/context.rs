@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::{PlacementPolicy, Toleration};
 
 use crate::affinity::Required;
@@ -38,7 +39,7 @@ pub(crate) enum Fit {
 impl<'a> Context<'a> {
     pub(crate) fn new(view: &SchedulingView<'a>, now: Timestamp) -> Self {
         let mut clusters: Vec<_> = view.clusters.iter().collect();
-        clusters.sort_by_key(|c| c.name);
+        clusters.stable_sort_by_key(|c| c.name);
         clusters.dedup_by_key(|c| c.name);
         let mut context = Context {
             policy: view.policy,

@@ -1,6 +1,7 @@
 //! The scheduling decision, and the part of it that is stored in objects.
 
 use jiff::Timestamp;
+use windlass_api::collections::StableSort;
 use windlass_api::snapshot::ClusterDecision;
 
 use crate::reason;
@@ -52,7 +53,7 @@ impl Schedule {
         unselected: Vec<ClusterDecision>,
         outcome: (bool, String),
     ) -> Self {
-        selected.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+        selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
         let (fulfilled, message) = outcome;
         Schedule {
             selected,

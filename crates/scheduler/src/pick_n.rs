@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::snapshot::ClusterDecision;
 
 use crate::affinity::Preferred;
@@ -89,7 +90,7 @@ fn trim<'a>(context: &Context<'a>, present: &mut Vec<&'a ExistingBinding<'a>>, w
         let score = b.score.map(|_| (spread, score.affinity_score));
         (b.state == BindingState::Bound, score, b.cluster)
     };
-    present.sort_by_key(|b| order(b));
+    present.stable_sort_by_key(|b| order(b));
     let excess = present.len().saturating_sub(wanted);
     if excess == 0 || !hard {
         present.drain(..excess);
@@ -192,7 +193,7 @@ fn leftovers(
             }
         }
     }
-    filtered.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+    filtered.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
     runners_up.sort_unstable();
     let decisions = runners_up
         .into_iter()

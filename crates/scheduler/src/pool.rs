@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use windlass_api::collections::StableSort;
 
 use crate::spread::{Signature, Spread};
 
@@ -175,7 +176,7 @@ fn many_domains(sizes: &[usize], candidates: usize) -> Vec<bool> {
     const FEWEST: usize = 16;
     let limit = candidates.isqrt().max(FEWEST);
     let mut order: Vec<usize> = (0..sizes.len()).collect();
-    order.sort_by_key(|constraint| sizes.get(*constraint));
+    order.stable_sort_by_key(|constraint| sizes.get(*constraint));
     let mut buckets = 1_usize;
     let mut many = vec![false; sizes.len()];
     for constraint in order {

@@ -7,6 +7,7 @@ use kube_cel::{Validator, compile_schema};
 use parking_lot::Mutex;
 use regex::{Captures, Regex};
 use serde_json::Value;
+use windlass_api::collections::{CollectMap, StableSort};
 
 use crate::builtin;
 use crate::kinds::{Custom, Kind, Lookup, Subresource, Version, text};
@@ -76,7 +77,7 @@ fn with_known_words(schema: &Value) -> Value {
                 };
                 (key.clone(), value)
             });
-            Value::Object(fields.collect())
+            Value::Object(fields.collect_map())
         }
         Value::Array(items) => items.iter().map(with_known_words).collect(),
         other => other.clone(),
@@ -145,7 +146,7 @@ pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
         .iter()
         .filter(|version| version["served"] == true);
     let mut versions: Vec<Version> = served.map(|of| version(of, &word("kind"))).collect();
-    versions.sort_by_key(|version| std::cmp::Reverse(priority(&version.name)));
+    versions.stable_sort_by_key(|version| std::cmp::Reverse(priority(&version.name)));
     Some(Kind {
         group: text(spec, "/group").to_owned(),
         plural: word("plural"),

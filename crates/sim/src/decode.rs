@@ -2,6 +2,7 @@
 //! store, as empty lists and zero values.
 
 use serde_json::{Map as Object, Value};
+use windlass_api::collections::CollectMap;
 use windlass_member::manifest::ManifestId;
 use windlass_member::quantity::nanos;
 use windlass_member::schema::Schema;
@@ -70,7 +71,7 @@ pub(crate) fn empty(type_: &Type) -> Value {
         };
         Some((name.clone(), value))
     });
-    Value::Object(fields.collect())
+    Value::Object(fields.collect_map())
 }
 
 impl Reader<'_> {
@@ -90,7 +91,7 @@ impl Reader<'_> {
                         read.or_else(|| value.is_string().then(|| value.clone()))?,
                     ))
                 });
-                let read: Object<String, Value> = read.collect();
+                let read: Object<String, Value> = read.collect_map();
                 (!read.is_empty()).then_some(Value::Object(read))
             }
             (Type::Map(map), Value::Object(object)) => Some(self.fields(map, object, path)),

@@ -3,6 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use serde_json::{Map, Value, json};
+use windlass_api::collections::CollectMap;
 
 use crate::builtin;
 use crate::call::Form;
@@ -303,7 +304,7 @@ fn schemas() -> Map<String, Value> {
         let types = builtin::types().iter().enumerate();
         types
             .map(|(place, type_)| (builtin::name_at(place).to_owned(), schema(type_)))
-            .collect()
+            .collect_map()
     });
     ALL.clone()
 }
@@ -327,7 +328,7 @@ fn schema(type_: &Type) -> Value {
                     .fields
                     .iter()
                     .map(|(name, of)| (name.clone(), field(of)))
-                    .collect::<Map<_, _>>()
+                    .collect_map::<Map<_, _>>()
                     .into();
                 let required: Vec<&String> = map
                     .fields

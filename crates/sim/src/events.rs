@@ -1,6 +1,7 @@
 //! Events are kept once and shown in two groups, whose fields have other names.
 
 use serde_json::{Map, Value, json};
+use windlass_api::collections::CollectMap;
 
 /// The group of the newer form.
 pub(crate) const GROUP: &str = "events.k8s.io";
@@ -41,7 +42,7 @@ fn renamed(event: Value, api_version: &str, direction: fn(Pair) -> Pair) -> Valu
             .map(|(_, to)| to.to_owned());
         (other.unwrap_or(name), value)
     });
-    Value::Object(renamed.collect::<Map<String, Value>>())
+    Value::Object(renamed.collect_map::<Map<String, Value>>())
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
+use windlass_api::collections::CollectMap;
 
 /// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -78,7 +79,7 @@ impl Fields {
             member: map.is_empty() || map.contains_key("."),
             below: below
                 .map(|(element, below)| (element.clone(), Self::of_json(below)))
-                .collect(),
+                .collect_map(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
+use windlass_api::collections::StableSort;
 
 use crate::fields::Fields;
 use crate::kinds::{Lookup, text};
@@ -139,7 +140,7 @@ fn bare(object: &Value) -> Value {
 
 fn put(object: &mut Value, mut managers: Vec<Manager>) {
     managers.retain(|manager| !manager.fields.is_empty());
-    managers.sort_by(|a, b| {
+    managers.stable_sort_by(|a, b| {
         let key = |m: &Manager| {
             (
                 m.operation,
@@ -243,7 +244,9 @@ pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>,
 
 /// The oldest entries of updates become one when there are too many.
 fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
-    managers.sort_by(|a, b| (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name)));
+    managers.stable_sort_by(|a, b| {
+        (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name))
+    });
     let first = managers
         .iter()
         .position(|manager| manager.operation == Operation::Update);

@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
+use windlass_api::collections::StableSort;
+
 use crate::builtin;
 use crate::kinds::Kind;
 
@@ -49,7 +51,7 @@ impl Kinds {
         self.undefine(&kind.group, &kind.plural);
         self.custom.push(Arc::new(kind));
         self.custom
-            .sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural)));
+            .stable_sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural)));
     }
 
     pub(crate) fn undefine(&mut self, group: &str, plural: &str) {

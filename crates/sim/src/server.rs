@@ -13,6 +13,7 @@ use http_body::Frame;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::BoxError;
+use windlass_api::collections::CollectMap;
 use windlass_cluster::clock;
 use windlass_cluster::signal::Flag;
 
@@ -258,7 +259,7 @@ impl Server {
             .labels
             .iter()
             .map(|(key, value)| ((*key).to_owned(), json!(value)))
-            .collect();
+            .collect_map();
         let ready = json!({ "type": "Ready", "status": "True", "reason": "KubeletReady" });
         let status =
             json!({ "status": { "capacity": room, "allocatable": room, "conditions": [ready] } });

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use serde_json::Value;
+use windlass_api::collections::CollectMap;
 
 use crate::builtin;
 use crate::types::{By, List, Map, Type};
@@ -63,7 +64,7 @@ impl List {
                     let value = item.get(key).or_else(|| default(key))?;
                     Some((key.clone(), value.clone()))
                 });
-                let known: serde_json::Map<String, Value> = known.collect();
+                let known: serde_json::Map<String, Value> = known.collect_map();
                 (!known.is_empty()).then(|| format!("k:{}", Value::Object(known)))
             }
         }

@@ -1,6 +1,7 @@
 //! Strategic merge patches: as merge patches, but items of lists are merged where the kind says by which key.
 
 use serde_json::{Map as Object, Value};
+use windlass_api::collections::CollectMap;
 
 use crate::kinds::text;
 use crate::types::Type;
@@ -15,7 +16,7 @@ pub(crate) fn merge(type_: &Type, value: &mut Value, patch: &Value) {
         let rest = fields.iter().filter(|(key, _)| *key != "$patch");
         *value = Value::Object(
             rest.map(|(key, value)| (key.clone(), value.clone()))
-                .collect(),
+                .collect_map(),
         );
         return;
     }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde_json::{Map, Value, json};
+use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{addon, crd, labels, runtime};
 use windlass_cluster::files;
@@ -198,7 +199,7 @@ fn runtime(object: Value) -> Converted {
         let timeouts = TIMEOUTS
             .iter()
             .filter_map(|(theirs, ours)| Some(((*ours).to_owned(), settings.remove(*theirs)?)));
-        let timeouts: Map<String, Value> = timeouts.collect();
+        let timeouts: Map<String, Value> = timeouts.collect_map();
         if !timeouts.is_empty() {
             spec.insert("timeouts".to_owned(), timeouts.into());
         }

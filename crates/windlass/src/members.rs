@@ -7,6 +7,7 @@ use kube::api::{ListParams, ObjectList, PartialObjectMeta, Resource};
 use kube::{Api, Client, ResourceExt};
 use prometheus::Registry;
 use serde::de::DeserializeOwned;
+use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{ObjectKey, labels, names};
@@ -51,7 +52,7 @@ impl Members {
 
     /// As [`Self::of`], for a caller that has already listed them.
     pub fn new(hub: &Client, mut clusters: Vec<Arc<MemberCluster>>) -> Result<Self, Failure> {
-        clusters.sort_by_key(|cluster| cluster.name_any());
+        clusters.stable_sort_by_key(|cluster| cluster.name_any());
         Ok(Self {
             hub: hub.clone(),
             clusters,

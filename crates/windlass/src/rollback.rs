@@ -6,6 +6,7 @@ use kube::api::{ListParams, PartialObjectMeta};
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::run::{RunState, UpdateRunSpec};
@@ -186,7 +187,7 @@ async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> 
         .map_err(|error| api_failure("reading the update runs", &error))?;
     let mut runs = list.items;
     runs.retain(|run| run.spec.placement_name == key.name);
-    runs.sort_by_key(|run| {
+    runs.stable_sort_by_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         (created, run.metadata.name.clone())
     });

@@ -11,6 +11,7 @@ use std::time::Duration;
 use kube::Api;
 use kube::api::ListParams;
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
@@ -306,7 +307,7 @@ fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
 
 fn sorted(mut runs: Vec<UpdateRun>) -> Vec<UpdateRun> {
     let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    runs.sort_by_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
+    runs.stable_sort_by_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
     runs
 }
 

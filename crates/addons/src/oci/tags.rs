@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use semver::Version;
 use serde::Deserialize;
 use url::Url;
+use windlass_api::collections::StableSort;
 
 use crate::version::Loose;
 
@@ -68,7 +69,7 @@ pub fn tag_of(version: &str) -> String {
 /// [`Collector`](crate::catalogue::Collector) keeps them.
 #[must_use]
 pub fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, Vec<Tag>) {
-    all.sort_by(|a, b| b.version.cmp(&a.version));
+    all.stable_sort_by(|a, b| b.version.cmp(&a.version));
     all.dedup_by(|a, b| a.tag == b.tag);
     let in_use: BTreeSet<_> = in_use.iter().map(String::as_str).collect();
     let mut others = 0;

@@ -11,6 +11,7 @@ use serde_json::json;
 use windlass_addons::catalogue::{Catalogue, InUse, chart_spec, object_name};
 use windlass_addons::oci::{Known, KnownTags};
 use windlass_api::addon::{AddonChart, AddonRepository, ChartSpec};
+use windlass_api::collections::CollectMap;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_status::Digest;
@@ -38,7 +39,7 @@ pub(super) async fn write(
     let mut before: BTreeMap<String, Arc<AddonChart>> = of(caches, &name)
         .into_iter()
         .map(|chart| (chart.name_any(), chart))
-        .collect();
+        .collect_map();
     let mut due = Vec::new();
     let gone = before.values().map(|chart| chart.spec.chart.clone());
     let gone: Vec<String> = gone
@@ -106,7 +107,7 @@ pub(super) fn tags(caches: &AddonCaches, repository: &str) -> KnownTags {
         };
         (chart.spec.chart.clone(), known)
     });
-    all.collect()
+    all.collect_map()
 }
 
 /// Digest of the content and metadata of the AddonCharts. If it has changed since the last write, somebody has edited

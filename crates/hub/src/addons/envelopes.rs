@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use windlass_addons::pack::{Envelope, Mark};
 use windlass_addons::placed::{Outcome, Why};
 use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::collections::CollectMap;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Propagation};
 use windlass_plan::selection::renders::{content, kind_of};
@@ -153,7 +154,7 @@ pub(super) fn found(objects: &[Value], listed: &RenderedEnvelope) -> Option<Enve
         data: data
             .iter()
             .map(|(key, object)| (key.clone(), object.clone()))
-            .collect(),
+            .collect_map(),
     })
 }
 
@@ -202,7 +203,7 @@ fn texts(object: &Value, field: &str) -> Option<BTreeMap<String, String>> {
     };
     let texts = all.iter().filter(|(key, _)| counts(key));
     let texts = texts.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())));
-    Some(texts.collect())
+    Some(texts.collect_map())
 }
 
 /// Writes the envelopes and the namespaces that they need; see [`namespaces`] for `own`.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
@@ -76,7 +77,7 @@ impl Runs {
     pub fn open(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
         let mut runs = self.of(placement);
         runs.retain(|run| run.metadata.deletion_timestamp.is_none() && !is_over(run));
-        runs.sort_by_key(|run| run.name_any());
+        runs.stable_sort_by_key(|run| run.name_any());
         runs
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_scheduler::ClusterView;
 
@@ -35,7 +36,7 @@ impl Members {
         names
             .filter_map(|name| Some((self.last_contact(&name)?, name)))
             .map(|(at, name)| (name, at))
-            .collect()
+            .collect_map()
     }
 
     /// Delivery needs to know whether a cluster is still alive. Its bindings are reconciled again when the cluster

@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::config::Kubeconfig;
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
 use windlass_api::member::{
     AgentStatus, Leaving, MemberCluster, MemberClusterStatus, PropertyValue, ResourceUsage,
@@ -350,7 +351,7 @@ fn usage(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
             amounts
                 .iter()
                 .map(|(name, amount)| (name.clone(), super::usage::written(name, *amount)))
-                .collect(),
+                .collect_map(),
         )
     };
     let fresh = ResourceUsage {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::scoped::Binding;
@@ -76,7 +77,7 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
         .clusters
         .iter()
         .filter_map(|member| Some((member.metadata.name.as_deref()?, &**member)))
-        .collect();
+        .collect_map();
     let bindings = live.picture.bindings.iter();
     let mut clusters: Vec<Leaving> = bindings
         .map(|binding| leaving(live, &members, binding))

@@ -23,6 +23,7 @@ use serde_json::Value;
 use windlass_aggregator::{Scheduling, StatusForm};
 use windlass_api::Condition;
 use windlass_api::binding::{BindingState, BindingStatus};
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -292,14 +293,14 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     });
     let current: BTreeMap<_, _> = current
         .map(|binding| (&binding.spec.target_cluster, binding))
-        .collect();
+        .collect_map();
     let all = variants::by_cluster(live, &plan.schedule, &content).map(|(cluster, manifests)| {
         let status = current
             .get(cluster)
             .and_then(|binding| binding.status.clone());
         (cluster.clone(), Target { manifests, status })
     });
-    Ok(all.collect())
+    Ok(all.collect_map())
 }
 
 fn decide(
@@ -336,7 +337,7 @@ fn decide(
             clusters.map(move |cluster| (cluster, refusal.clone()))
         })
     });
-    let broken = broken.collect();
+    let broken = broken.collect_map();
     let manifests = selection.manifests.iter();
     let (rollout, ended) = simulate::rollout(live, &broken);
     let decided = Decided {
@@ -436,7 +437,7 @@ fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
         });
     }
     let mut all: Vec<Cluster> = known.into_values().collect();
-    all.sort_by_key(|cluster| cluster.fate);
+    all.stable_sort_by_key(|cluster| cluster.fate);
     all
 }
 

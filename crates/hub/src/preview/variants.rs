@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
+use windlass_api::collections::CollectMap;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::render;
@@ -35,7 +36,7 @@ pub(super) fn by_cluster<'a>(
         .clusters
         .iter()
         .map(|cluster| (cluster.name_any(), cluster.labels()))
-        .collect();
+        .collect_map();
     let none = BTreeMap::new();
     schedule.selected.iter().map(move |decision| {
         let cluster = &decision.cluster_name;

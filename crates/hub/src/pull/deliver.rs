@@ -8,6 +8,7 @@ use std::time::Duration;
 use dashmap::DashMap;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::pull::Work;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
@@ -205,7 +206,7 @@ impl Pull {
             .iter()
             .map(|item| (item, self.find(&desired.namespace, &item.name)))
             .collect();
-        live.sort_by(|a, b| a.0.name.cmp(&b.0.name));
+        live.stable_sort_by(|a, b| a.0.name.cmp(&b.0.name));
         let seen: Vec<Seen<'_>> = live
             .iter()
             .map(|(item, live)| Seen {

@@ -36,6 +36,7 @@ use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::addon::RenderedEnvelope;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::{ResourceIdentifier, ResourceSelectorTerm};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Change, Discovery, clock};
@@ -239,7 +240,7 @@ impl Resources {
         let wanted = || entries.iter().filter(is_placed);
         let former =
             wanted().filter_map(|entry| Some((entry.manifest.as_ref()?.id.clone(), entry.former?)));
-        let former = former.collect();
+        let former = former.collect_map();
         let manifests = wanted()
             .filter_map(|entry| entry.manifest.clone())
             .collect();
@@ -247,7 +248,7 @@ impl Resources {
         let renders = inner.filter.renders();
         let mut manifests = renders::settle(placement, manifests, renders)?;
         renders.none_lost(placement, placed)?;
-        manifests.sort_by_cached_key(|manifest| order::key(&manifest.id));
+        manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
         Ok(Selection {
             hash: hash_of(&manifests),
             manifests,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
+use windlass_api::collections::CollectMap;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
 use windlass_member::quantity;
 
@@ -49,7 +50,7 @@ fn texts(given: Option<BTreeMap<String, String>>) -> Map<String, Value> {
     let given = given.into_iter().flatten();
     given
         .map(|(key, value)| (key, Value::from(value)))
-        .collect()
+        .collect_map()
 }
 
 fn pod(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {

@@ -4,6 +4,7 @@
 
 use windlass_api::Time;
 use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
@@ -122,10 +123,10 @@ pub(super) fn add(
     }
     reading
         .drifted
-        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
     reading
         .diffed
-        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
 }
 
 fn first_seen<'a>(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
@@ -94,9 +95,9 @@ impl Resolved {
     ) -> Self {
         let by_name =
             |a: &Arc<MemberCluster>, b: &Arc<MemberCluster>| a.metadata.name.cmp(&b.metadata.name);
-        clusters.sort_by(by_name);
-        current.sort_by_cached_key(Version::precedence);
-        pending.sort_by_cached_key(|pending| pending.version.precedence());
+        clusters.stable_sort_by(by_name);
+        current.stable_sort_by_key(Version::precedence);
+        pending.stable_sort_by_key(|pending| pending.version.precedence());
         let known = current
             .iter()
             .cloned()
@@ -141,7 +142,7 @@ impl Resolved {
                 Instead::Named(version) => Some(version),
                 Instead::Nothing | Instead::Waits => None,
             }));
-            named.sort_by_cached_key(|version| version.precedence());
+            named.stable_sort_by_key(|version| version.precedence());
         }
         for version in named {
             let key = version.key();

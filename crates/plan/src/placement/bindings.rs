@@ -9,6 +9,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ApplyStrategy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::Binding;
@@ -85,7 +86,7 @@ impl BindingPlan {
             .replace
             .iter()
             .map(|binding| (binding.name_any(), binding))
-            .collect();
+            .collect_map();
         let deleted: BTreeSet<String> = self.delete.iter().map(|b| b.name_any()).collect();
         let changed = |live: &Arc<Binding>| {
             let name = live.name_any();
@@ -245,7 +246,7 @@ fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
         .selected
         .iter()
         .map(|decision| (decision.cluster_name.as_str(), decision))
-        .collect();
+        .collect_map();
     let mut all: Vec<Wanted> = inputs
         .picture
         .bindings

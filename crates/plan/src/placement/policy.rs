@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use kube_core::ResourceExt;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, SCHEDULED, Status};
 use windlass_api::placement::PlacementPolicy;
 use windlass_api::scoped::PolicySnapshot;
@@ -48,7 +49,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
         .iter()
         .filter_map(|snapshot| Some((index_of(snapshot)?, snapshot)))
         .collect();
-    known.sort_by_key(|(index, _)| *index);
+    known.stable_sort_by_key(|(index, _)| *index);
     let mut plan = PolicyPlan::default();
     let current = known
         .last()

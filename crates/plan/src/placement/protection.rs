@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::Value;
+use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
@@ -72,7 +73,7 @@ impl Protected {
         selection.manifests.extend(missing);
         selection
             .manifests
-            .sort_by_cached_key(|manifest| order::key(&manifest.id));
+            .stable_sort_by_key(|manifest| order::key(&manifest.id));
         selection.hash = hash_of(&selection.manifests);
         selection.idle.push(kept.clone());
         Self {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::Snapshot;
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::{labels, names};
@@ -151,7 +152,7 @@ fn expired(picture: &Picture, named: &Named, plan: &SnapshotPlan) -> Vec<Arc<Sna
         .into_iter()
         .filter(|(index, _)| **index != plan.latest.index)
         .collect();
-    old.sort_by_key(|(index, group)| (was_rolled_out(group), **index));
+    old.stable_sort_by_key(|(index, group)| (was_rolled_out(group), **index));
     old.into_iter()
         .take(surplus)
         .filter(|(_, group)| {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::Condition;
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
 use windlass_api::labels;
 use windlass_api::scoped::{Binding, Placement, Scope};
@@ -48,7 +49,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
                 wait_reason(binding).unwrap_or(REMOVING),
             )
         })
-        .collect();
+        .collect_map();
     let named: Vec<String> = waits
         .iter()
         .take(NAMED)

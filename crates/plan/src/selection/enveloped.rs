@@ -4,6 +4,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use kube_core::GroupVersionKind;
 use serde_json::Value;
+use windlass_api::collections::CollectMap;
 use windlass_render::ObjectId;
 use windlass_render::manifest::{ManifestId, is_own};
 
@@ -57,7 +58,7 @@ fn meta_of(id: &ObjectId<'_>, manifest: &Value) -> ObjectMeta {
             labels
                 .keys()
                 .map(|key| (key.clone(), String::new()))
-                .collect()
+                .collect_map()
         }),
         owner_references: owners.map(|owners| vec![OwnerReference::default(); owners.len()]),
         ..ObjectMeta::default()

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube_core::ResourceExt;
 use serde_json::json;
+use windlass_api::collections::CollectMap;
 use windlass_api::placement::{
     ApplyStrategy, EnvelopeIdentifier, EnvelopeType, ReportBackStrategy,
 };
@@ -359,7 +360,10 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
             pairs.push((labels::ENVELOPE_NAMESPACE, namespace.clone()));
         }
     }
-    pairs.into_iter().map(|(k, v)| (k.to_owned(), v)).collect()
+    pairs
+        .into_iter()
+        .map(|(k, v)| (k.to_owned(), v))
+        .collect_map()
 }
 
 fn annotations_of(desired: &DesiredWorks, written: String) -> BTreeMap<String, String> {
@@ -378,7 +382,7 @@ fn annotations_of(desired: &DesiredWorks, written: String) -> BTreeMap<String, S
     ]
     .into_iter()
     .map(|(k, v)| (k.to_owned(), v))
-    .collect()
+    .collect_map()
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@
 
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason as Reason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, EnvelopeIdentifier, FailedResourcePlacement,
@@ -271,7 +272,8 @@ impl Reading {
         self.failed
             .retain(|failed| failed.condition.type_ == stage.as_str());
         self.failed.extend(refused);
-        self.failed.sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        self.failed
+            .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
         let message = detail(&self.failed, String::new(), what);
         self.conditions = vec![(stage, Status::False, reason, message)];
@@ -421,7 +423,7 @@ fn collect<T>(
             }
         }
     }
-    found.sort_by(|a, b| a.0.cmp(&b.0));
+    found.stable_sort_by(|a, b| a.0.cmp(&b.0));
     found.into_iter().map(|(_, made)| made).collect()
 }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use windlass_api::binding::BindingSpec;
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{
     ClusterStatus, FailureKind, FailureThreshold, StageStatus, UpdateRunStatus,
@@ -71,7 +72,7 @@ impl<'a> Back<'a> {
         let moved = clusters.filter(|cluster| cluster.previous.is_some());
         Self {
             pass,
-            there: moved.map(|c| (c.cluster_name.as_str(), c)).collect(),
+            there: moved.map(|c| (c.cluster_name.as_str(), c)).collect_map(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Which run controls a placement. Two at the same time would undo each other's changes.
 
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
@@ -43,7 +44,7 @@ fn contenders<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
         .filter(|run| is_begun(run) || should_run(run))
         .collect();
     // A started run that is stopped yields only to a run with state Run.
-    open.sort_by_cached_key(|run| {
+    open.stable_sort_by_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         let name = run.metadata.name.clone();
         (should_run(run), !is_begun(run), created, name)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{
@@ -188,7 +189,7 @@ fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
     };
     let bindings = view.bindings.iter();
     let has = bindings.map(|binding| (binding.spec.target_cluster.as_str(), binding.spec));
-    if room::is_enough(view.run, &status, &has.collect()) {
+    if room::is_enough(view.run, &status, &has.collect_map()) {
         return Ok(status);
     }
     Err(format!(

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube::core::GroupVersionKind;
 use kube::{Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::collections::CollectMap;
 use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
@@ -152,7 +153,7 @@ fn labels_of(manifest: &Value) -> BTreeMap<String, String> {
         let value = value.as_str()?;
         Some((key.clone(), value.to_owned()))
     });
-    texts.collect()
+    texts.collect_map()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::collections::StableSort;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{Discovery, Writer};
 use windlass_member::extract::manifest_of;
@@ -58,7 +59,7 @@ pub fn objects(manifests: Vec<Value>) -> Vec<Object> {
 }
 
 fn in_order(mut objects: Vec<Object>) -> Vec<Object> {
-    objects.sort_by_cached_key(|object| order::key(&object.id));
+    objects.stable_sort_by_key(|object| order::key(&object.id));
     objects
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use similar::TextDiff;
+use windlass_api::collections::CollectMap;
 use windlass_api::placement::PatchDetail;
 use windlass_member::diff::between;
 use windlass_member::preview::ObjectPreview;
@@ -107,7 +108,7 @@ fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str)
                     masked(id, &format!("{path}/{key}"), value, &other[key], mark),
                 )
             });
-            Value::Object(each.collect())
+            Value::Object(each.collect_map())
         }
         _ if value.is_null() || !is_hidden => value.clone(),
         _ if value == other || other.is_null() => json!("***"),

@@ -3,6 +3,7 @@
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::Taint;
 use windlass_api::placement::{
@@ -154,8 +155,10 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
             why: Why::Namespaced,
         });
     }
-    survey.items.sort_by(|a, b| a.placement.cmp(&b.placement));
-    survey.stays.sort_by(|a, b| a.what.cmp(&b.what));
+    survey
+        .items
+        .stable_sort_by(|a, b| a.placement.cmp(&b.placement));
+    survey.stays.stable_sort_by(|a, b| a.what.cmp(&b.what));
     Ok(survey)
 }
 

@@ -1,6 +1,7 @@
 //! Which clusters keep a version that the hub does not know, by the statuses of their bindings.
 
 use kube::{Api, Client, ResourceExt};
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
@@ -90,7 +91,7 @@ pub async fn read(hub: &Client, of: &Of) -> Result<Vec<Kept>, Failure> {
     }
     let wanted = of.cluster.as_deref();
     all.retain(|kept| wanted.is_none_or(|name| kept.cluster() == name));
-    all.sort_by_key(|kept| (kept.placement.clone(), kept.cluster().to_owned()));
+    all.stable_sort_by_key(|kept| (kept.placement.clone(), kept.cluster().to_owned()));
     Ok(all)
 }
 

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use kube::Resource;
+use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Scope, UpdateRun};
 use windlass_api::{ObjectKey, Time};
@@ -243,7 +244,7 @@ fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
     let limit = limit.filter(|limit| *limit < all.len());
     let more = limit.map_or(0, |limit| all.len() - limit);
     if let Some(limit) = limit {
-        all.sort_by_key(|(_, cluster)| cluster.state.rank());
+        all.stable_sort_by_key(|(_, cluster)| cluster.state.rank());
         all.truncate(limit);
     }
     let mut rows = vec![cells(["CLUSTER", "STAGE", "STATE", "SINCE", "MESSAGE"])];

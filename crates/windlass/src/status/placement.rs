@@ -6,6 +6,7 @@ use std::iter::once;
 use jiff::Timestamp;
 use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::readiness::is_summary;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
 };
@@ -129,7 +130,7 @@ pub fn of_clusters(
         return text + "no cluster has been selected\n";
     }
     let limit = limit.filter(|limit| *limit < entries.len());
-    entries.sort_by_key(|entry| {
+    entries.stable_sort_by_key(|entry| {
         let is_done =
             limit.is_some() && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
         (

@@ -1,6 +1,7 @@
 //! The view model of a placement. `-o json` prints it, and the dashboard draws it.
 
 use serde::Serialize;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
@@ -108,7 +109,8 @@ impl<'a> ConditionView<'a> {
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
     let (available_clusters, selected_clusters) = counts(placement);
     let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
-    sorted.sort_by_key(|entry| (entry.cluster_name.is_none(), entry.cluster_name.as_deref()));
+    sorted
+        .stable_sort_by_key(|entry| (entry.cluster_name.is_none(), entry.cluster_name.as_deref()));
     View {
         placement: placement.metadata.name.as_deref().unwrap_or_default(),
         namespace: placement.metadata.namespace.as_deref(),

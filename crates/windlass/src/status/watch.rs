@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use kube::Api;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{Cache, clock};
@@ -115,7 +116,7 @@ fn first_problem(placement: &Placement) -> String {
         .into_iter()
         .filter(|entry| cluster_summary_condition(entry).is_none_or(|shown| shown.status != "True"))
         .collect();
-    open.sort_by_key(|entry| {
+    open.stable_sort_by_key(|entry| {
         let is_wrong =
             cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
         (!is_wrong, entry.cluster_name.as_deref())

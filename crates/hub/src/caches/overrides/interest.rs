@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::ObjectKey;
+use windlass_api::collections::CollectMap;
 use windlass_cluster::{Cache, CacheOptions, Change, Index};
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::selection::interest::{Placements, insert, take};
@@ -138,7 +139,7 @@ impl Overrides {
             .flat_map(|subject| cache.by_index(BY_SUBJECT, &subject))
             .map(|found| (ObjectKey::of(&*found), found));
         // Sorted by name, without duplicates.
-        let found: BTreeMap<_, _> = found.collect();
+        let found: BTreeMap<_, _> = found.collect_map();
         found.into_values().collect()
     }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
@@ -279,7 +280,7 @@ fn observations(next: &mut MemberClusterStatus, report: &InternalMemberClusterSt
         properties
             .into_iter()
             .map(|(name, property)| (name, property.value))
-            .collect::<BTreeMap<_, _>>()
+            .collect_map::<BTreeMap<_, _>>()
     };
     if values(&next.properties) != values(&report.properties) {
         next.properties.clone_from(&report.properties);
@@ -299,7 +300,7 @@ fn has_moved(old: Option<&ResourceUsage>, new: Option<&ResourceUsage>) -> bool {
             .into_iter()
             .flatten()
             .filter_map(|(name, quantity)| Some((name.clone(), thousandths(quantity)?)))
-            .collect()
+            .collect_map()
     };
     let now = amounts(new.available.as_ref());
     old.capacity != new.capacity

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
+use windlass_api::collections::StableSort;
 
 use super::{Badge, Tone};
 
@@ -27,7 +28,7 @@ pub fn of(events: &[Arc<Event>], uid: &str) -> Vec<Line> {
             .is_none_or(|own| own == uid)
     });
     let mut lines: Vec<Line> = own.map(|event| line(event)).collect();
-    lines.sort_by_key(|line| Reverse(line.last_seen));
+    lines.stable_sort_by_key(|line| Reverse(line.last_seen));
     lines
 }
 

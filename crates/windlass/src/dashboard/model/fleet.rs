@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
+use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels};
@@ -140,7 +141,7 @@ fn by_cluster(
         }
     }
     all.values_mut()
-        .for_each(|placements| placements.listed.sort_by_key(|here| here.state));
+        .for_each(|placements| placements.listed.stable_sort_by_key(|here| here.state));
     all.into_iter()
         .map(|(name, placements)| (name.to_owned(), placements))
         .collect()
@@ -212,7 +213,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
     match by {
         Sort::Name => {}
         // Updates don't count, because rows would jump during each rollout.
-        Sort::Health => clusters.sort_by_cached_key(|cluster| {
+        Sort::Health => clusters.stable_sort_by_key(|cluster| {
             let mut listed = cluster
                 .placements
                 .iter()
@@ -222,7 +223,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
                 !listed.any(|here| here.state == State::Failed),
             )
         }),
-        Sort::Version => clusters.sort_by_cached_key(|cluster| {
+        Sort::Version => clusters.stable_sort_by_key(|cluster| {
             let parts = cluster
                 .version
                 .iter()
@@ -231,9 +232,9 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
                 .filter_map(|part| part.parse().ok())
                 .collect::<Vec<u64>>()
         }),
-        Sort::Nodes => clusters.sort_by_key(|cluster| Reverse(cluster.nodes)),
-        Sort::Cpu => clusters.sort_by_key(|cluster| Reverse(cluster.cpu)),
-        Sort::Memory => clusters.sort_by_key(|cluster| Reverse(cluster.memory)),
+        Sort::Nodes => clusters.stable_sort_by_key(|cluster| Reverse(cluster.nodes)),
+        Sort::Cpu => clusters.stable_sort_by_key(|cluster| Reverse(cluster.cpu)),
+        Sort::Memory => clusters.stable_sort_by_key(|cluster| Reverse(cluster.memory)),
     }
 }
 
@@ -262,8 +263,9 @@ pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Ro
             versions: overview.versions,
         })
         .collect();
-    lines
-        .sort_by_key(|line| line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed));
+    lines.stable_sort_by_key(|line| {
+        line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed)
+    });
     lines
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{FailedResourcePlacement, PatchDetail, ResourceIdentifier};
@@ -135,7 +136,7 @@ pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec
             .filter(|report| report.state == LEFT_OVER),
     );
     all.retain(|report| report.id.to_string().to_lowercase().contains(search));
-    all.sort_by(|a, b| {
+    all.stable_sort_by(|a, b| {
         (a.state == state, a.state.0, &a.id).cmp(&(b.state == state, b.state.0, &b.id))
     });
     all

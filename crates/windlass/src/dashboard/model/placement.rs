@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
@@ -271,7 +272,7 @@ impl Placed {
         });
         let selected = listed(&self.placement).iter().chain(&self.restored);
         let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
-        all.sort_by_key(|on| (on.state, on.name));
+        all.stable_sort_by_key(|on| (on.state, on.name));
         all
     }
 

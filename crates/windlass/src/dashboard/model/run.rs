@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_status::digest::Digest;
@@ -27,7 +28,7 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
         .map(|run| (created(run), view::of(run)))
         .collect();
     all.retain(|(_, view)| view.run.contains(search) || view.placement.contains(search));
-    all.sort_by_key(|(created, view)| (view.ended, Reverse(*created)));
+    all.stable_sort_by_key(|(created, view)| (view.ended, Reverse(*created)));
     all.into_iter().map(|(_, view)| view).collect()
 }
 
@@ -35,8 +36,9 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
 /// has only while all clusters agree. The highest version would be wrong during a rollback.
 pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
     let mut newest_first: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
-    newest_first
-        .sort_by_key(|run| Reverse(run.metadata.creation_timestamp.as_ref().map(|time| time.0)));
+    newest_first.stable_sort_by_key(|run| {
+        Reverse(run.metadata.creation_timestamp.as_ref().map(|time| time.0))
+    });
     let active = newest_first
         .iter()
         .find(|run| !has_ended(run) && is_under_way(run));
@@ -77,7 +79,9 @@ pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
         .chain(&mut view.rollback)
         .filter(|stage| stage.clusters.len() > most)
     {
-        stage.clusters.sort_by_key(|cluster| cluster.state.rank());
+        stage
+            .clusters
+            .stable_sort_by_key(|cluster| cluster.state.rank());
         stage.clusters.truncate(most);
         is_cut = true;
     }

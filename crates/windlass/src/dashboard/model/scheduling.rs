@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_hub::preview::with_assumed_heartbeats;
@@ -48,9 +49,9 @@ pub fn of(mut picture: Picture, search: &str) -> Scheduling {
     let matching = all.filter(|decision| decision.cluster_name.contains(search));
     let by_name: BTreeMap<_, _> = matching
         .map(|decision| (decision.cluster_name.clone(), decision))
-        .collect();
+        .collect_map();
     let mut decisions: Vec<ClusterDecision> = by_name.into_values().collect();
-    decisions.sort_by_key(|decision| {
+    decisions.stable_sort_by_key(|decision| {
         let score = decision
             .cluster_score
             .map(|score| (score.topology_spread_score, score.affinity_score));
