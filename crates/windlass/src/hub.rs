@@ -115,11 +115,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }
-    let _exporter = args
-        .otlp_endpoint
-        .as_ref()
-        .map(otlp::Exporter::start)
-        .transpose()?;
+    let _exporter = args.otlp_endpoint.as_ref().map(otlp::export).transpose()?;
     let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
     let options = options(args)?;
     let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
