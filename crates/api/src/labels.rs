@@ -80,7 +80,8 @@ pub const PARENT_OVERRIDES_HASH: &str =
     "kubernetes-fleet.io/parent-resource-override-snapshot-hash";
 /// On a Namespace or CRD: it may be removed with what it holds.
 pub const ALLOW_CASCADE: &str = "windlass.dev/allow-cascade";
-/// On a binding: what its placement's deleteStrategy says, where that is not the default.
+/// On a binding: what its placement's deleteStrategy says, where that is not the default. On a placement: it was
+/// deleted with `--cascade=orphan`.
 pub const DELETE_STRATEGY: &str = "windlass.dev/delete-strategy";
 /// On a placement: its own UID once the hub knows that somebody deleted the placement, and not its
 /// CustomResourceDefinition. Until then, deleting the placement deletes nothing on the clusters. `false` on the placement of
@@ -155,8 +156,18 @@ pub const SYNC_REQUESTED_AT: &str = "windlass.dev/sync-requested-at";
 /// On an AddonChart: name of its AddonRepository, if that fits.
 pub const ADDON_REPOSITORY: &str = "addons.windlass.dev/repository";
 /// On a placement: `true` keeps on its clusters what is deleted or no longer selected on the hub, and holds the
-/// placement's own deletion.
+/// placement's own deletion. `all` also holds removals from envelopes and charts, overrides of type Delete, and
+/// clusters that the policy deselects.
 pub const DELETION_PROTECTION: &str = "windlass.dev/deletion-protection";
+/// Annotation of a placed object: it stays on the clusters, whatever happens to it on the hub.
+pub const KEEP: &str = "windlass.dev/keep";
+/// Helm's annotation. The value `keep` has the effect of [`KEEP`].
+pub const HELM_RESOURCE_POLICY: &str = "helm.sh/resource-policy";
+/// On a binding: an eviction deletes it.
+pub const EVICTED: &str = "windlass.dev/evicted";
+/// Start of an annotation of a Namespace on a member: the labels and annotations that a placement has added, which
+/// shares the Namespace with its owner.
+pub const SHARED_BY: &str = "windlass.dev/shared-by-";
 /// Annotation in which `kubectl apply` records what it has applied.
 pub const KUBECTL_LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// Annotation of an object that stayed on a cluster when that left the fleet: UID of the placement that created it, by

@@ -257,6 +257,13 @@ impl<T: Clone + Eq + Hash> Queue<T> {
         self.lock().waiting.len()
     }
 
+    /// Whether a key waits for a worker, or was added again while it is processed. Delayed keys don't count.
+    #[must_use]
+    pub fn is_due(&self, key: &T) -> bool {
+        let state = self.lock();
+        state.waiting.contains_key(key) || state.again.contains(key)
+    }
+
     /// Whether no key waits.
     #[must_use]
     pub fn is_empty(&self) -> bool {

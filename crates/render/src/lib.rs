@@ -12,6 +12,7 @@
 
 pub mod availability;
 pub mod confine;
+pub mod deletion;
 pub mod differences;
 mod envelope;
 mod error;
