@@ -54,6 +54,10 @@ pub const MIGRATE_TO: &str = "windlass.dev/migrate-to";
 pub const DELIVERY_PULL: &str = "pull";
 /// On a Work: the generation at which the hub left its spec, and the digest of that, with a slash between.
 pub const WRITTEN: &str = "windlass.dev/written";
+/// On a Work: a short hash of the names of its objects.
+pub const WORK_OBJECTS: &str = "windlass.dev/objects";
+/// On a Work: the Namespaces among its objects, separated by commas.
+pub const WORK_NAMESPACES: &str = "windlass.dev/namespaces";
 /// On a Work: UID of the placement that it was written for.
 pub const PLACEMENT_UID: &str = "windlass.dev/placement-uid";
 /// On an eviction: its own UID, once the hub has read it. One that is restored from a backup has another UID.

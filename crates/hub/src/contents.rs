@@ -10,6 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_cluster::ApiError;
+use windlass_plan::catalog::{Catalog, Listed};
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::identifier::id_of;
 use windlass_plan::owner::placement_of;
@@ -19,9 +20,11 @@ use windlass_plan::render::Origin;
 use windlass_plan::selection::order;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Group;
-use windlass_render::manifest::Manifest;
+use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::caches::scoped::api_in;
+use crate::decisions::Decision;
+use crate::history::Version;
 use crate::world::World;
 
 /// Fetches and shares contents. Clones share the fetched contents.
@@ -42,6 +45,13 @@ pub struct Contents {
 /// Locked while a content is being fetched.
 type Flight = Arc<tokio::sync::Mutex<()>>;
 
+/// Whether a content will be needed again soon.
+#[derive(Clone, Copy)]
+enum Reuse {
+    Likely,
+    Unlikely,
+}
+
 impl Contents {
     /// Without any content so far.
     #[must_use]
@@ -61,6 +71,19 @@ impl Contents {
     /// # Errors
     /// The hub's API server did not answer.
     pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
+        self.read(master, Reuse::Likely).await
+    }
+
+    /// As [`Self::get`], for a content that is probably not needed again.
+    pub(crate) async fn peek(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
+        self.read(master, Reuse::Unlikely).await
+    }
+
+    async fn read(
+        &self,
+        master: &ObjectKey,
+        reuse: Reuse,
+    ) -> Result<Option<Arc<Content>>, ApiError> {
         let Some(meta) = self.world.snapshots.get(master) else {
             return Ok(None);
         };
@@ -74,6 +97,11 @@ impl Contents {
             Some(content) => Ok(Some(content)),
             None => self.load(master, &meta, &uid).await,
         };
+        if let (Ok(Some(content)), Reuse::Likely) = (&content, reuse) {
+            self.recent
+                .lock()
+                .insert(content.placement.clone(), Arc::clone(content));
+        }
         self.flights.lock().remove(&uid);
         drop(landed);
         content
@@ -118,8 +146,8 @@ impl Contents {
         opened
             .selected
             .stable_sort_by_key(|object| order::key(&id_of(object)));
-        let content = Arc::new(opened.into_content(placement.clone(), (index, group), hashes));
-        self.keep(&placement, uid, &content);
+        let content = Arc::new(opened.into_content(placement, (index, group), hashes));
+        self.share(uid, &content);
         Ok(Some(content))
     }
 
@@ -153,19 +181,88 @@ impl Contents {
         Ok(objects)
     }
 
+    /// The objects that a placement selects according to a decision; none if that is unknown.
+    pub(crate) fn selected(
+        &self,
+        placement: &ObjectKey,
+        decision: &Decision,
+    ) -> Option<Arc<Catalog>> {
+        let manifests = &decision.selection.as_ref()?.manifests;
+        let make = || Arc::new(Catalog::of(placement, manifests, &self.filter));
+        Some(Arc::clone(decision.catalog.get_or_init(make)))
+    }
+
+    /// The objects of a snapshot; none of them if it does not exist, or belongs to another placement.
+    pub(crate) async fn catalog(
+        &self,
+        placement: &ObjectKey,
+        name: &str,
+    ) -> Result<Arc<Catalog>, ApiError> {
+        let master = ObjectKey::namespaced(&placement.namespace, name);
+        let Some(uid) = self
+            .world
+            .snapshots
+            .get(&master)
+            .and_then(|meta| meta.uid())
+        else {
+            return Ok(Arc::default());
+        };
+        let catalogs = &mut self.world.history.lock(placement).await.catalogs;
+        if let Some(known) = catalogs.get(&uid) {
+            return Ok(Arc::clone(known));
+        }
+        let Some(content) = self
+            .peek(&master)
+            .await?
+            .filter(|content| content.placement == *placement)
+        else {
+            return Ok(Arc::default());
+        };
+        let groups = self.world.groups_of(placement);
+        catalogs.retain(|uid, _| {
+            groups
+                .objects()
+                .any(|meta| meta.metadata.uid.as_ref() == Some(uid))
+        });
+        let catalog = Arc::new(Catalog::of(placement, &content.manifests, &self.filter));
+        catalogs.insert(uid, Arc::clone(&catalog));
+        Ok(catalog)
+    }
+
+    /// The newest stored version of an object that matches. `matches` gets the index of the snapshot.
+    pub(crate) async fn last_version(
+        &self,
+        placement: &ObjectKey,
+        id: &ManifestId,
+        matches: impl Fn(u64, &Listed) -> bool,
+    ) -> Result<Option<Version>, ApiError> {
+        let groups = self.world.groups_of(placement);
+        let names: Vec<(u64, String)> = groups
+            .iter()
+            .filter_map(|(index, group)| Some((*index, group.name()?)))
+            .collect();
+        for (index, name) in names.into_iter().rev() {
+            let catalog = self.catalog(placement, &name).await?;
+            if let Some(listed) = catalog.get(id).filter(|listed| matches(index, listed)) {
+                let snapshot = ObjectKey::namespaced(&placement.namespace, name);
+                return Ok(Some(Version {
+                    snapshot,
+                    listed: listed.clone(),
+                }));
+            }
+        }
+        Ok(None)
+    }
+
     /// Forgets a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
         self.recent.lock().remove(placement);
     }
 
-    fn keep(&self, placement: &ObjectKey, uid: &str, content: &Arc<Content>) {
+    fn share(&self, uid: &str, content: &Arc<Content>) {
         let mut shared = self.shared.lock();
         shared.retain(|_, weak| weak.strong_count() > 0);
         shared.insert(uid.to_owned(), Arc::downgrade(content));
-        drop(shared);
-        self.recent
-            .lock()
-            .insert(placement.clone(), Arc::clone(content));
     }
 
     async fn fetch(&self, meta: &SnapshotMeta) -> Result<Option<Snapshot>, ApiError> {

@@ -7,10 +7,12 @@
 //! nothing is.
 
 pub(crate) mod clock;
+mod demand;
 pub mod kept;
 mod migrate;
 mod pull;
 mod remove;
+mod retain;
 mod send;
 
 use std::collections::BTreeMap;
@@ -44,6 +46,7 @@ use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_status::digest::Digest;
 
+use self::demand::{Occasion, Watched};
 use crate::contents::Contents;
 use crate::lanes::Lanes;
 use crate::members::Members;
@@ -65,6 +68,7 @@ pub struct Delivery {
     lanes: Lanes,
     confinement: Confinement,
     pull: Pull,
+    watched: Watched,
 }
 
 impl Delivery {
@@ -88,6 +92,7 @@ impl Delivery {
             report_back,
             lanes: Lanes::new(move |key| queue.add(key)),
             confinement,
+            watched: Watched::default(),
         }
     }
 
@@ -120,6 +125,15 @@ impl Delivery {
     async fn reconcile(&self, key: &ObjectKey, binding: Arc<Binding>) -> Result<Next, ApiError> {
         if binding.metadata.deletion_timestamp.is_some() {
             return self.remove(&binding).await;
+        }
+        // A binding that is being deleted may be waiting for its cluster, and this one ends its removal.
+        for other in self
+            .world
+            .bindings_to(&parent(&binding), &binding.spec.target_cluster)
+        {
+            if other.metadata.deletion_timestamp.is_some() {
+                self.world.queues.bindings.add(ObjectKey::of(&*other));
+            }
         }
         // Nothing may be placed before the binding has the finalizer that removes it later. The placement's actor
         // sets it.
@@ -212,8 +226,15 @@ impl Delivery {
             manifests,
         };
         let known = self.known(&binding, &live, &content, (digest, effect));
+        let demand = self.demand(
+            Arc::clone(&binding),
+            Occasion::Version(Arc::clone(&content)),
+        );
         let outcome = match named {
-            Ok(work_name) => match member.deliver_known(&desire(work_name), &known).await {
+            Ok(work_name) => match member
+                .deliver_among(&desire(work_name), &known, &demand)
+                .await
+            {
                 Ok(outcome) => outcome,
                 Err(kept) => return self.keep_version(&binding, &content, digest, &kept).await,
             },

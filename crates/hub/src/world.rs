@@ -31,6 +31,8 @@ use crate::caches::scoped::ScopedCache;
 use crate::caches::works::PullCaches;
 use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::confirmed::Confirmed;
+use crate::decisions::Decisions;
+use crate::history::History;
 use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::triggers::Triggers;
@@ -64,6 +66,10 @@ pub struct World {
     pub addons: AddonCaches,
     /// The bindings whose status this process has checked on their clusters.
     pub(crate) confirmed: Confirmed,
+    /// The last decision of each placement.
+    pub(crate) decisions: Decisions,
+    /// What the stored versions of each placement contain.
+    pub(crate) history: History,
     /// The objects to reconcile.
     pub queues: Queues,
     /// Which change triggers which reconcile.
@@ -135,6 +141,8 @@ impl World {
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
             pull: PullCaches::start(client, caches, triggers),
             confirmed: Confirmed::default(),
+            decisions: Decisions::default(),
+            history: History::default(),
             triggers: triggers.clone(),
             queues,
             observer,

@@ -5,20 +5,18 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
+use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::Origin;
-use windlass_cluster::{ApiError, Propagation, clock};
+use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide, holds_data};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::applier::{Application, Refusal, quotes_a_secret};
-use crate::decision::{
-    Action, Content, DesiredState, Found, Ownership, Policy, Recreation, decide,
-};
 use crate::item::{Facts, Item, Todo};
 use crate::member::Member;
-use crate::object::{is_managed_by_us_only, prepared, state_of};
-use crate::watches::is_container;
+use crate::object::{as_json, is_managed_by_us_only, prepared, state_of};
 use crate::waves::wave;
 
 impl Member {
@@ -136,9 +134,15 @@ impl Member {
                 Err(Refusal::Raced)
             }
             (Err(Refusal::Answer(error @ ApiError::Rejected(_))), Some(live))
-                if is_immutable(error.message()) && is_recreated(item, live, facts) =>
+                if is_immutable(error.message()) =>
             {
-                Err(self.delete_former(&application, live, error).await)
+                Err(match recreation(item, live, facts).await {
+                    Some(permit) => {
+                        self.delete_former(&application, (&permit, facts), error)
+                            .await
+                    }
+                    None => Refusal::Answer(error),
+                })
             }
             (answer, _) => answer,
         }
@@ -149,7 +153,7 @@ impl Member {
     async fn delete_former(
         &self,
         application: &Application<'_>,
-        live: &DynamicObject,
+        (permit, facts): (&Permit, &Facts),
         refused: ApiError,
     ) -> Refusal {
         let mut probe = application.object.clone();
@@ -163,57 +167,34 @@ impl Member {
         {
             return Refusal::Answer(refused);
         }
-        let id = application.id;
-        let uid = live.metadata.uid.as_deref();
-        let deleted = self.writer.delete_dyn(
-            application.kind,
-            id.namespace.as_deref(),
-            &id.name,
-            uid,
-            Propagation::Background,
-        );
-        match deleted.await {
-            // The next look creates the new object.
-            Ok(()) => Refusal::Raced,
+        match self.writer.delete(application.kind, permit).await {
+            Ok(()) => {
+                facts.demand.deleted(permit);
+                // The next look creates the new object.
+                Refusal::Raced
+            }
             Err(error) => Refusal::Answer(error),
         }
     }
 }
 
-/// Whether an object with an immutable field that differs is deleted and recreated.
-fn is_recreated(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> bool {
-    let found = Found::Object {
-        ownership: Ownership::Ours,
-        is_going: false,
-    };
-    let recreation = match is_another_object(item, live, facts) {
-        true => Recreation::IfImmutable,
-        false => Recreation::Never,
-    };
-    let policy = Policy {
-        recreation,
-        ..Policy::default()
-    };
-    decide(found, DesiredState::Present(policy), || Content::Immutable) == Action::Recreate
-}
-
-/// Whether the hub's object was deleted and recreated since this one was created on the cluster. Namespaces and CRDs
-/// are never replaced, because their content would be deleted, too. Objects of a protected placement are never
-/// replaced either.
-fn is_another_object(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> bool {
-    if facts.is_protected || is_container(item.id()) {
-        return false;
+/// The permit to delete an object whose immutable field differs. Somebody must have replaced the hub's object since
+/// this one was applied.
+async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Option<Permit> {
+    let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
+    let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
+    let is_replaced = entry.uid == live.metadata.uid
+        && *applied != source.uid
+        && demand.is_replaced(item.id(), applied).await;
+    let (object, cause) = (as_json(live), is_replaced.then_some(Cause::Replaced));
+    let mut case = Case::new((item.id(), &object), demand.placement(), cause, &[]);
+    case.is_adopted = entry.origin != Some(Origin::Created);
+    case.is_kept |= windlass_render::deletion::is_kept(&item.manifest.object);
+    case.protection = demand.protection();
+    match decide(&case) {
+        Verdict::Delete(permit) => Some(permit),
+        _ => None,
     }
-    let (Some(entry), Some(source)) = (facts.inventory.get(item.id()), &item.manifest.source)
-    else {
-        return false;
-    };
-    entry.origin == Some(Origin::Created)
-        && entry.uid == live.metadata.uid
-        && entry
-            .source_uid
-            .as_ref()
-            .is_some_and(|uid| *uid != source.uid)
 }
 
 /// How API servers report that an object no longer has the resourceVersion in a write.
@@ -256,6 +237,15 @@ pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
                  manifest"
             )
         }
+        _ if is_immutable(message) && holds_data(id, &Value::Null) => format!(
+            "{message}; the hub never deletes a {} to change it; undo the change, or use another name. If you delete \
+             it on the cluster, the hub recreates it, and its data is lost",
+            id.kind
+        ),
+        _ if is_immutable(message) && id.kind == "StatefulSet" => format!(
+            "{message}; delete the object on the cluster with --cascade=orphan, which keeps its Pods and claims, and \
+             the hub will recreate it"
+        ),
         _ if is_immutable(message) => {
             format!("{message}; delete the object on the cluster, and the hub will recreate it")
         }

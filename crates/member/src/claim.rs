@@ -420,7 +420,12 @@ impl Member {
             Some(_) => None,
             None => self.account().await?,
         };
-        match next.put(&self.writer, read, owner).await {
+        let work = next.onto(read, owner);
+        let written = match read {
+            Some(_) => self.writer.replace(&work).await,
+            None => self.writer.create(&work).await,
+        };
+        match written {
             Ok(live) => {
                 self.observe_work(live);
                 Ok(true)

@@ -1,13 +1,17 @@
-//! Finds objects in a Namespace, or of a CustomResourceDefinition, that this placement did not create. They would be
-//! deleted together with the Namespace or CRD, so its deletion waits (docs/design.md#created-and-adopted-objects).
+//! Finds out what would be deleted together with a Namespace or CustomResourceDefinition
+//! (docs/design.md#created-and-adopted-objects).
+
+use std::collections::BTreeSet;
 
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::{Api, Client, ResourceExt};
+use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::labels;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
+use windlass_render::deletion::{Contents, keeps};
 use windlass_render::manifest::ManifestId;
 
 use crate::member::Member;
@@ -16,56 +20,143 @@ use crate::object::{OWNER_KIND, annotation};
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
+/// Who asks about the contents of a container.
+struct Asker<'a> {
+    work_uid: &'a str,
+    /// Its placement stays on the cluster, so it still wants the objects that it owns.
+    goes_on: bool,
+    /// The container may be deleted with the objects of others.
+    may_cascade: bool,
+    /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
+    inside: BTreeSet<(String, String)>,
+}
+
+/// What an object means for its container.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Weight {
+    Nothing,
+    Foreign,
+    Staying,
+}
+
 impl Member {
-    /// Why a Namespace or CRD can't be deleted yet, if it can't.
+    /// The contents of a Namespace or CRD, for the AppliedWork with that UID. `goes_on`: its placement stays on the
+    /// cluster.
     ///
     /// # Errors
-    /// The content is unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
-    pub(crate) async fn held_by_contents(
+    /// The contents are unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
+    pub(crate) async fn contents(
         &self,
         id: &ManifestId,
         live: &DynamicObject,
-        work_uid: &str,
-    ) -> Result<Option<String>, ApiError> {
-        if annotation(live, labels::ALLOW_CASCADE) == Some("true") {
-            return Ok(None);
-        }
-        let found = match (id.group.as_str(), id.kind.as_str()) {
-            ("", "Namespace") => self.foreign_in_namespace(&id.name, work_uid).await?,
-            ("apiextensions.k8s.io", "CustomResourceDefinition") => {
-                self.foreign_of_crd(live, work_uid).await?
+        (work_uid, goes_on): (&str, bool),
+    ) -> Result<Contents, ApiError> {
+        let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
+        let client = self.writer.client();
+        let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
+        let mut asker = Asker {
+            work_uid,
+            goes_on,
+            may_cascade,
+            inside: BTreeSet::new(),
+        };
+        let kinds: Vec<ApiResource> = if namespace.is_some() {
+            asker.inside.insert((String::new(), "Namespace".to_owned()));
+            let mut all = all_kinds(&self.discovery).await?;
+            // The annotation is also the way out if the server of some API is gone for good.
+            all.silent.retain(|_| !may_cascade);
+            namespaced_kinds(all)?
+        } else {
+            kind_of_crd(live).into_iter().collect()
+        };
+        asker.inside.extend(
+            kinds
+                .iter()
+                .map(|kind| (kind.group.clone(), kind.kind.clone())),
+        );
+        let foreign = Mutex::new(None);
+        for kind in &kinds {
+            let api = match namespace {
+                Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+                None => Api::all_with(client.clone(), kind),
+            };
+            let stays = |object: &Metadata| {
+                let weight = asker.weigh(&kind.kind, object);
+                if weight == Weight::Foreign {
+                    let name = || format!("{} {}", kind.kind, place_of(object, namespace));
+                    foreign.lock().get_or_insert_with(name);
+                }
+                weight == Weight::Staying
+            };
+            match first_where(&api, kind, stays).await {
+                Ok(Some(_)) => return Ok(Contents::Staying),
+                Err(error) if error.is_outage() || !may_cascade => return Err(error),
+                Ok(None) | Err(_) => {}
             }
-            _ => None,
-        };
-        Ok(found.map(|what| {
-            format!(
-                "{id}, which holds {what} that this placement did not create; delete or move it, or annotate {id} \
-                 with {}=true to delete it together with {id}",
-                labels::ALLOW_CASCADE
-            )
-        }))
+        }
+        Ok(foreign
+            .into_inner()
+            .map_or(Contents::Nothing, Contents::Foreign))
     }
+}
 
-    async fn foreign_in_namespace(
-        &self,
-        namespace: &str,
-        work_uid: &str,
-    ) -> Result<Option<String>, ApiError> {
-        let is_it = |kind: &str, object: &Metadata| is_foreign(kind, object, work_uid);
-        first_in_namespace(self.writer.client(), &self.discovery, namespace, is_it).await
-    }
-
-    async fn foreign_of_crd(
-        &self,
-        crd: &DynamicObject,
-        work_uid: &str,
-    ) -> Result<Option<String>, ApiError> {
-        let Some(kind) = kind_of_crd(crd) else {
-            return Ok(None);
+impl Asker<'_> {
+    fn weigh(&self, kind: &str, object: &Metadata) -> Weight {
+        let owners = object.owner_references();
+        let is_alive = object.metadata.deletion_timestamp.is_none();
+        if owners.iter().any(|owner| owner.uid == self.work_uid) {
+            return if self.goes_on && is_alive {
+                Weight::Staying
+            } else {
+                Weight::Nothing
+            };
+        }
+        let is_inside = |api_version: &str, kind: &str| {
+            let group = api_version.split_once('/').map_or("", |(group, _)| group);
+            self.inside.contains(&(group.to_owned(), kind.to_owned()))
+                || is_made_by_the_cluster(group, kind)
         };
-        let api = Api::all_with(self.writer.client().clone(), &kind);
-        first_foreign(&api, &kind, None, work_uid).await
+        let is_owned_outside = owners
+            .iter()
+            .any(|owner| owner.kind == OWNER_KIND || !is_inside(&owner.api_version, &owner.kind));
+        let is_kept = keeps(|key| object.annotations().get(key).map(String::as_str));
+        if !is_owned_outside && !is_somebodys_own(kind, object) {
+            Weight::Nothing
+        } else if is_alive && is_kept {
+            Weight::Staying
+        } else if self.may_cascade {
+            Weight::Nothing
+        } else if is_alive && owners.is_empty() && is_claim_of_a_set(kind, &object.name_any()) {
+            Weight::Staying
+        } else {
+            Weight::Foreign
+        }
     }
+}
+
+/// Whether a StatefulSet may have created an object. Only its name shows that, TEMPLATE-SET-ORDINAL, because the
+/// StatefulSet may be long gone. A wrong yes does no harm: the Namespace stays either way.
+fn is_claim_of_a_set(kind: &str, name: &str) -> bool {
+    let parts = name
+        .rsplit_once('-')
+        .filter(|_| kind == "PersistentVolumeClaim");
+    parts.is_some_and(|(rest, ordinal)| rest.contains('-') && ordinal.parse::<u32>().is_ok())
+}
+
+/// The kinds that a namespace can contain.
+fn namespaced_kinds(all: AllKinds) -> Result<Vec<ApiResource>, ApiError> {
+    // If one API group does not answer, there may be objects of its kinds.
+    if let Some(version) = all.silent.first() {
+        return Err(ApiError::Rejected(format!(
+            "can't list the objects of API {} because its server does not answer; check its APIService",
+            version.api_version()
+        )));
+    }
+    let kinds = all
+        .preferred
+        .into_iter()
+        .filter(|kind| kind.namespaced && kind.watchable);
+    Ok(kinds.map(|kind| kind.resource).collect())
 }
 
 /// The metadata of an object in a list.
@@ -81,19 +172,7 @@ pub async fn first_in_namespace(
     namespace: &str,
     is_it: impl Fn(&str, &Metadata) -> bool,
 ) -> Result<Option<String>, ApiError> {
-    let all = all_kinds(discovery).await?;
-    // If one API group does not answer, there may be objects of its kinds.
-    if let Some(version) = all.silent.first() {
-        return Err(ApiError::Rejected(format!(
-            "can't list the objects of API {} because its server does not answer; check its APIService",
-            version.api_version()
-        )));
-    }
-    for kind in all.preferred {
-        if !kind.namespaced || !kind.watchable {
-            continue;
-        }
-        let kind = &kind.resource;
+    for kind in &namespaced_kinds(all_kinds(discovery).await?)? {
         let api = Api::namespaced_with(client.clone(), namespace, kind);
         let found = first_where(&api, kind, |object| is_it(&kind.kind, object)).await?;
         if let Some(object) = found {
@@ -117,19 +196,6 @@ pub async fn all_kinds(discovery: &Discovery) -> Result<AllKinds, ApiError> {
     all.silent
         .retain(|version| !is_made_by_the_cluster(&version.group, ""));
     Ok(all)
-}
-
-async fn first_foreign(
-    api: &Api<DynamicObject>,
-    kind: &ApiResource,
-    namespace: Option<&str>,
-    work_uid: &str,
-) -> Result<Option<String>, ApiError> {
-    let is_foreign = |object: &Metadata| is_foreign(&kind.kind, object, work_uid);
-    let place = |object: &Metadata| format!("{} {}", kind.kind, place_of(object, namespace));
-    Ok(first_where(api, kind, is_foreign)
-        .await?
-        .map(|object| place(&object)))
 }
 
 /// The metadata of the first matching object of a kind, read page by page; also none if the kind no longer exists.
@@ -207,20 +273,6 @@ fn is_made_by_the_cluster(group: &str, kind: &str) -> bool {
     )
 }
 
-/// Whether the loss of an object would matter: it has no owner, or belongs to another placement. An object with any
-/// other owner is deleted, or stays, together with that.
-fn is_foreign(kind: &str, object: &Metadata, work_uid: &str) -> bool {
-    let metadata = &object.metadata;
-    let owners = metadata.owner_references.as_deref().unwrap_or_default();
-    if owners
-        .iter()
-        .any(|owner| owner.kind == OWNER_KIND && owner.uid != work_uid)
-    {
-        return true;
-    }
-    is_somebodys_own(kind, object)
-}
-
 /// Whether somebody created an object for its own sake, and not the cluster itself or another object's controller.
 #[must_use]
 pub fn is_somebodys_own(kind: &str, object: &Metadata) -> bool {
@@ -243,32 +295,78 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn object(name: &str, owner: Option<(&str, &str)>) -> Metadata {
-        let owners: Vec<Value> = owner
-            .map(|(kind, uid)| json!({"apiVersion": "g/v1", "kind": kind, "name": "o", "uid": uid}))
-            .into_iter()
-            .collect();
-        serde_json::from_value(json!({"metadata": {"name": name, "ownerReferences": owners}}))
-            .unwrap()
-    }
-
     #[test]
-    fn what_would_be_missed() {
-        for (kind, name, owner, expected) in [
-            ("ConfigMap", "mine", None, true),
-            ("ConfigMap", "kube-root-ca.crt", None, false),
-            ("ServiceAccount", "default", None, false),
-            ("Secret", "default", None, true),
-            ("PersistentVolumeClaim", "data-web-0", None, true),
-            ("ConfigMap", "ours", Some(("AppliedWork", "us")), false),
-            ("ConfigMap", "theirs", Some(("AppliedWork", "them")), true),
-            ("Pod", "web-1", Some(("ReplicaSet", "r")), false),
-        ] {
-            assert_eq!(
-                is_foreign(kind, &object(name, owner), "us"),
-                expected,
-                "{kind} {name}"
-            );
+    fn objects_that_would_be_missed_keep_their_namespace() {
+        use Weight::{Foreign, Nothing, Staying};
+        let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
+        let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
+        let claim = "PersistentVolumeClaim";
+        // The weights: as usual, with allow-cascade, and if the placement stays on the cluster.
+        let rows = [
+            (
+                "ConfigMap",
+                "mine",
+                plain.clone(),
+                [Foreign, Nothing, Foreign],
+            ),
+            ("ConfigMap", "kube-root-ca.crt", plain.clone(), [Nothing; 3]),
+            ("ServiceAccount", "default", plain.clone(), [Nothing; 3]),
+            (
+                "Secret",
+                "default",
+                plain.clone(),
+                [Foreign, Nothing, Foreign],
+            ),
+            (claim, "data", plain.clone(), [Foreign, Nothing, Foreign]),
+            (claim, "data-web-0", plain, [Staying, Nothing, Staying]),
+            (
+                claim,
+                "data-web-0",
+                owned("apps/v1", "StatefulSet", "s"),
+                [Nothing; 3],
+            ),
+            (
+                claim,
+                "data",
+                owned("example.com/v1", "Cluster", "c"),
+                [Foreign, Nothing, Foreign],
+            ),
+            (claim, "data", kept, [Staying; 3]),
+            (
+                "ConfigMap",
+                "ours",
+                owned("g/v1", OWNER_KIND, "us"),
+                [Nothing, Nothing, Staying],
+            ),
+            (
+                "ConfigMap",
+                "theirs",
+                owned("g/v1", OWNER_KIND, "them"),
+                [Foreign, Nothing, Foreign],
+            ),
+            (
+                "Pod",
+                "web-1",
+                owned("apps/v1", "ReplicaSet", "r"),
+                [Nothing; 3],
+            ),
+        ];
+        for (kind, name, mut metadata, expected) in rows {
+            metadata["name"] = json!(name);
+            let object: Metadata = serde_json::from_value(json!({"metadata": metadata})).unwrap();
+            let found =
+                [(false, false), (true, false), (false, true)].map(|(may_cascade, goes_on)| {
+                    let inside = ["StatefulSet", "ReplicaSet"]
+                        .map(|kind| ("apps".to_owned(), kind.to_owned()));
+                    Asker {
+                        work_uid: "us",
+                        goes_on,
+                        may_cascade,
+                        inside: inside.into(),
+                    }
+                    .weigh(kind, &object)
+                });
+            assert_eq!(found, expected, "{kind} {name}");
         }
     }
 

@@ -1,10 +1,10 @@
 //! Delivers a desired state: creates the AppliedWork, records the objects, applies them by waves, prunes, records the
 //! result, and reports.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{
     AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, Origin,
 };
@@ -17,13 +17,14 @@ use windlass_render::revision::{Known, Standing, Unknown, judge, text_of};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::claim::Intent;
-use crate::inventory::Inventory;
+use crate::demand::Demand;
+use crate::inventory::{HANDED_OVER, Inventory};
 use crate::item::{Facts, Item, Todo, WAIT, items, outcome};
 use crate::jobs::JobState;
 use crate::member::{Member, belongs_to_another};
 use crate::outcome::{Desired, Outcome};
 use crate::release::is_being_released;
-use crate::remove::{Fate, Removed};
+use crate::remove::Fate;
 
 /// How often to check for a kind that is not available and can't be watched.
 const POLL: Duration = Duration::from_secs(5);
@@ -39,7 +40,7 @@ enum Passed {
 impl Member {
     /// Does what is missing. This is level-triggered: call it whenever something may have changed.
     pub async fn deliver(&self, desired: &Desired) -> Outcome {
-        match self.deliver_if_known(desired, None).await {
+        match self.deliver_if_known(desired, None, None).await {
             Ok(outcome) => outcome,
             // Without a comparison, no version can be unknown.
             Err(Kept { record, .. }) => Outcome {
@@ -54,21 +55,36 @@ impl Member {
     /// # Errors
     /// The version that is kept, and why.
     pub async fn deliver_known(&self, desired: &Desired, known: &Known) -> Result<Outcome, Kept> {
-        self.deliver_if_known(desired, Some(known)).await
+        self.deliver_if_known(desired, Some(known), None).await
+    }
+
+    /// As [`Self::deliver_known`], for one of several placements. Objects that another one wants are handed over.
+    ///
+    /// # Errors
+    /// The version that is kept, and why.
+    pub async fn deliver_among(
+        &self,
+        desired: &Desired,
+        known: &Known,
+        demand: &Arc<dyn Demand>,
+    ) -> Result<Outcome, Kept> {
+        self.deliver_if_known(desired, Some(known), Some(demand))
+            .await
     }
 
     async fn deliver_if_known(
         &self,
         desired: &Desired,
         known: Option<&Known>,
+        demand: Option<&Arc<dyn Demand>>,
     ) -> Result<Outcome, Kept> {
         let work_lock = self.work_lock(&desired.work_name);
         let _guard = work_lock.lock().await;
-        let mut result = self.pass(desired, known).await;
+        let mut result = self.pass(desired, known, demand).await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
             // The AppliedWork has changed. It is read again, and everything is checked once more.
             result = match self.read_work(&desired.work_name).await {
-                Ok(_) => self.pass(desired, known).await,
+                Ok(_) => self.pass(desired, known, demand).await,
                 Err(error) => Err(error),
             };
         }
@@ -120,7 +136,12 @@ impl Member {
         self.report_diff(desired, &facts).await.map(Passed::Done)
     }
 
-    async fn pass(&self, desired: &Desired, known: Option<&Known>) -> Result<Passed, ApiError> {
+    async fn pass(
+        &self,
+        desired: &Desired,
+        known: Option<&Known>,
+        demand: Option<&Arc<dyn Demand>>,
+    ) -> Result<Passed, ApiError> {
         if EffectiveApply::of(Some(&desired.strategy)).reports_diff() {
             return self.comparing_pass(desired, known).await;
         }
@@ -143,12 +164,25 @@ impl Member {
             let record = text_of(&work).unwrap_or_default().to_owned();
             return Ok(Passed::Kept(Kept { why, record }));
         }
-        let mut items = items(desired);
+        let items = items(desired);
         if work.metadata.deletion_timestamp.is_some() {
             return Ok(Passed::Done(ending(&work, items)));
         }
         let mut facts = Facts::new(desired, known.map(|known| known.wanted.clone()), work);
         facts.is_taken = standing == Standing::Taken;
+        if let Some(demand) = demand {
+            facts.demand = Arc::clone(demand);
+        }
+        self.converge(desired, items, facts).await.map(Passed::Done)
+    }
+
+    /// Applies, prunes and records.
+    async fn converge(
+        &self,
+        desired: &Desired,
+        mut items: Vec<Item<'_>>,
+        mut facts: Facts,
+    ) -> Result<Outcome, ApiError> {
         self.resolve(&mut items, &facts).await?;
         self.watches.mirror(&desired.work_name, desired.mirror);
         self.claim(&desired.work_name, &items).await;
@@ -159,12 +193,13 @@ impl Member {
         if writes(&items, &facts)
             && let Some(refused) = self.refused(Intent::Write).await?
         {
-            return Ok(Passed::Done(refused));
+            return Ok(refused);
         }
         self.write_ahead(&items, &mut facts).await?;
         self.apply_waves(&mut items, &facts).await?;
+        self.share(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;
-        let pruned = self.prune(&items, &mut facts).await?;
+        let pruned = self.prune(&mut items, &mut facts).await?;
         self.record(&items, &mut facts).await?;
         self.find_additions(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;
@@ -180,7 +215,7 @@ impl Member {
                 manifest.live = item.applied_object();
             }
         }
-        Ok(Passed::Done(outcome))
+        Ok(outcome)
     }
 
     /// The AppliedWork of a placement. It is created if it does not exist.
@@ -196,6 +231,16 @@ impl Member {
             self.release_all(work, Fate::Left).await?;
             known = self.read_work(name).await?;
         }
+        self.own_or_create(known, parent, (name, namespace)).await
+    }
+
+    /// The AppliedWork that was found, labelled with its placement, or else a new one.
+    pub(crate) async fn own_or_create(
+        &self,
+        known: Option<AppliedWork>,
+        parent: &Parent,
+        (name, namespace): (&str, &str),
+    ) -> Result<AppliedWork, ApiError> {
         if let Some(work) = known {
             if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
                 return self.marked(work, parent).await;
@@ -313,49 +358,12 @@ impl Member {
         Ok(())
     }
 
-    /// Removes objects that are no longer desired. Returns those that can't be removed yet, and when to try again.
-    async fn prune(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<Removed, ApiError> {
-        // The inventory may refer to an object that can't be read, so nothing is removed
-        // (docs/design.md#no-deletion-in-doubt).
-        let is_unreadable = |item: &Item<'_>| {
-            let problem = item.manifest.problem.as_ref();
-            problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
-        };
-        if items.iter().any(is_unreadable) {
-            return Ok(Removed::default());
-        }
-        let surplus = facts.inventory.surplus(items.iter().map(Item::id));
-        if surplus.is_empty() {
-            return Ok(Removed::default());
-        }
-        // If this placement does not select an object that another one placed, that proves nothing.
-        let fate = if facts.is_taken {
-            Fate::Released
-        } else {
-            Fate::Pruned
-        };
-        let removed = match self
-            .remove_entries(&surplus, &facts.work, fate, facts.digest)
-            .await
-        {
-            Err(error @ ApiError::Unauthorized(_)) => return Err(error),
-            Err(error) => {
-                self.answers().await?;
-                return Ok(Removed {
-                    waits: vec![error.message().to_owned()],
-                    retry: Some(error.retry_after().unwrap_or(WAIT)),
-                    ..Removed::default()
-                });
-            }
-            Ok(removed) => removed,
-        };
-        facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
-        Ok(removed)
-    }
-
     /// Records what was applied, if that has changed.
     async fn record(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
-        for item in items.iter().filter(|item| item.problem.is_none()) {
+        for item in items
+            .iter()
+            .filter(|item| item.problem.is_none() && !item.is_shared)
+        {
             if let Some(entry) = facts.inventory.get_mut(item.id()) {
                 update_entry(entry, item, facts.apply);
             }
@@ -426,6 +434,13 @@ fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: Effecti
     };
     let digest = job.or_else(|| Some(item.record(apply)));
     let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
+    let source = item.manifest.source.as_ref();
+    let source = source.map(|source| source.uid.clone());
+    // After a restore, the hub's object has another UID and the same content. A later change must not look like a
+    // replacement.
+    let is_known = is_known
+        && entry.ordinal != HANDED_OVER
+        && (entry.source_uid.is_none() || entry.source_uid == source);
     // Others may change fields that the manifest does not set, which also changes the generation. That does not concern
     // this placement.
     if is_known && (!item.applied || entry.generation == live.metadata.generation) {
@@ -437,8 +452,7 @@ fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: Effecti
     if item.took_fields {
         entry.manages_fields = Some(true);
     }
-    let source = item.manifest.source.as_ref();
-    entry.source_uid = source.map(|source| source.uid.clone());
+    entry.source_uid = source;
     entry.uid.clone_from(&live.metadata.uid);
     entry.version = Some(item.id().version.clone());
     entry.digest = digest;

@@ -231,7 +231,10 @@ impl Member {
             return Ok(());
         }
         let is_applied = |item: &Item<'_>| {
-            item.problem.is_none() && matches!(item.todo, Todo::Nothing) && item.live.is_some()
+            item.problem.is_none()
+                && matches!(item.todo, Todo::Nothing)
+                && item.live.is_some()
+                && !item.is_shared
         };
         for (item, answer) in self.compare_all(items, facts, is_applied).await? {
             match answer {

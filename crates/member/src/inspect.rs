@@ -51,9 +51,7 @@ impl Member {
             .await?;
         let absent: HashSet<String> = items
             .iter()
-            .filter(|item| {
-                item.manifest.id.kind == "Namespace" && item.manifest.id.group.is_empty()
-            })
+            .filter(|item| item.is_namespace())
             .filter(|item| matches!(&item.todo, Todo::Apply(basis) if basis.absent))
             .map(|item| item.manifest.id.name.clone())
             .collect();
@@ -96,9 +94,25 @@ impl Member {
             self.check(item, &live, Existing::ours(Basis::default(), facts), facts);
         } else if let Some((problem, left)) = held {
             item.stop(problem.reason, problem.message, Some(left));
-        } else {
+        } else if !self.shares(item, facts) {
             item.todo = Todo::Read;
         }
+    }
+
+    /// Whether the item is a Namespace that another placement owns. Then nothing is applied.
+    fn shares(&self, item: &mut Item<'_>, facts: &Facts) -> bool {
+        let Some(live) = item.live.as_deref().filter(|_| item.is_namespace()) else {
+            return false;
+        };
+        let dead = takeover::dead_owners(live, |name, uid| self.is_work(name, uid));
+        item.is_shared = !is_going(live)
+            && !is_owned_by(live, &facts.work_uid)
+            && takeover::ownership(live, &dead) == Ownership::Rivals;
+        if item.is_shared {
+            item.todo = Todo::Nothing;
+            self.memory.note_sharer(&item.id().name, facts.work_name());
+        }
+        item.is_shared
     }
 
     /// Decides what an existing object needs, after a comparison if the apply strategy depends on one.
@@ -341,8 +355,11 @@ impl Member {
             Ok(None) => return self.decide_absent(item, facts),
             Ok(Some(live)) => Arc::new(live),
         };
-        let existing = self.existing(item, &live, facts);
-        self.check(item, &live, existing, facts);
+        item.live = Some(Arc::clone(&live));
+        if !self.shares(item, facts) {
+            let existing = self.existing(item, &live, facts);
+            self.check(item, &live, existing, facts);
+        }
     }
 
     /// Who owns an object, and what an apply of it starts from.
@@ -374,7 +391,7 @@ impl Member {
         let dead = takeover::dead_owners(live, |name, uid| self.is_work(name, uid));
         let mut apply = facts.apply;
         let mut origin = Origin::Adopted;
-        // The cluster was in the fleet before.
+        // The placement created the object, and left it here: the cluster left the fleet, or the object had to stay.
         let creator = annotation(live, labels::CREATED_BY);
         let placement = facts
             .revision

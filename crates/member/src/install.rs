@@ -11,7 +11,7 @@ use kube::core::ApiResource;
 use serde_json::{Value, json};
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_cluster::{ApiError, Propagation};
+use windlass_cluster::ApiError;
 
 use crate::claim::{self, Intent};
 use crate::member::Member;
@@ -75,12 +75,10 @@ impl Member {
         if let Some(claim) = self.known_work(claim::NAME)
             && claim.owner_references().is_empty()
         {
-            self.writer.delete_unchanged(&*claim).await?;
+            self.writer.delete_claim(&claim).await?;
         }
         let role = ApiResource::erase::<ClusterRole>(&());
-        self.writer
-            .delete_dyn(&role, None, SERVICE_ACCOUNT, None, Propagation::Foreground)
-            .await?;
+        self.writer.delete_rights().await?;
         match self.writer.get_dyn(&role, None, SERVICE_ACCOUNT).await {
             Ok(Some(_)) => Ok(Rights::Going),
             Ok(None) | Err(ApiError::Rejected(_) | ApiError::Unauthorized(_)) => Ok(Rights::Gone),

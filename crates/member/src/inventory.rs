@@ -2,8 +2,17 @@
 
 use std::collections::{HashMap, HashSet};
 
-use windlass_api::work::{AppliedResourceMeta, Origin};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
 use windlass_render::manifest::ManifestId;
+
+/// The ordinal of an object that was handed over, until a version of its new placement has contained it.
+pub(crate) const HANDED_OVER: i32 = -1;
+
+/// The inventory of an AppliedWork.
+pub(crate) fn inventory_of(work: &AppliedWork) -> Inventory {
+    let status = work.status.as_ref();
+    Inventory::of(status.and_then(|status| status.applied_resources.as_deref()))
+}
 
 /// Entries, indexed by object.
 #[derive(Clone, Debug, Default)]

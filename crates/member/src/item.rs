@@ -13,6 +13,7 @@ use windlass_api::placement::ApplyStrategyType;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::assess;
+use windlass_render::deletion::Cause;
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
 use windlass_render::report::ManifestOutcome;
@@ -21,6 +22,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
+use crate::demand::{Alone, Demand};
 use crate::field_path::Extent;
 use crate::ignored::{self, Ignored};
 use crate::inventory::{Inventory, digest_of};
@@ -43,8 +45,8 @@ pub(crate) struct Facts {
     pub revision: Option<Revision>,
     /// The existing objects were not placed by this placement.
     pub is_taken: bool,
-    /// The placement is protected against deletion.
-    pub is_protected: bool,
+    /// What all placements want on the cluster.
+    pub demand: Arc<dyn Demand>,
 }
 
 impl Facts {
@@ -59,7 +61,11 @@ impl Facts {
             digest: desired.digest,
             revision,
             is_taken: false,
-            is_protected: desired.is_protected,
+            demand: Alone::demand(
+                &desired.parent.placement,
+                Cause::Removed,
+                desired.is_protected,
+            ),
         }
     }
 
@@ -145,6 +151,8 @@ pub(crate) struct Item<'a> {
     pub is_conditional: bool,
     /// The object lacks the hub's marks, but its changes matter.
     pub is_unmarked: bool,
+    /// It is a Namespace that another placement owns ([`crate::share`]).
+    pub is_shared: bool,
     /// It is a Job that has run and was deleted.
     pub deleted_job: Option<JobState>,
     pub kind: Option<KnownKind>,
@@ -177,6 +185,7 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
             listed_as: None,
             is_conditional: false,
             is_unmarked: false,
+            is_shared: false,
             deleted_job: None,
             kind: None,
             live: None,
@@ -290,6 +299,10 @@ impl Item<'_> {
 
     pub fn id(&self) -> &ManifestId {
         &self.manifest.id
+    }
+
+    pub fn is_namespace(&self) -> bool {
+        self.id().kind == "Namespace" && self.id().group.is_empty()
     }
 
     /// Its result.

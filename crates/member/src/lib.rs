@@ -22,9 +22,11 @@
 //! | [`availability`], [`report`] | their status |
 //! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `resolve`, `inspect`, `drift`, `apply` | one pass |
+//! | [`deliver`], `resolve`, `inspect`, `drift`, `apply`, `share`, `prune` | one pass |
 //! | `report_diff`, [`preview`] | passes that write nothing |
 //! | [`remove`], [`contents`] | removal, and what blocks it |
+//! | [`demand`], `hand_over` | what other placements want, and how they get it |
+//! | `writer` | sends all writes; deletes a placed object only with a permit |
 //! | [`release`] | releases objects that stay, and checks them afterwards |
 //! | [`claim`] | which hub may write |
 //! | [`regroup`] | moves objects between AppliedWorks when a cluster changes its delivery mode |
@@ -42,10 +44,12 @@ pub mod contents;
 pub mod credentials;
 pub mod decision;
 pub mod deliver;
+pub mod demand;
 pub mod diff;
 mod drift;
 pub mod extract;
 mod field_path;
+mod hand_over;
 pub mod ignored;
 mod inspect;
 pub mod install;
@@ -61,6 +65,7 @@ pub mod ownership;
 mod parent;
 pub mod preview;
 mod promised;
+mod prune;
 pub mod regroup;
 pub mod release;
 pub mod remove;
@@ -69,10 +74,12 @@ pub mod report;
 mod report_diff;
 mod resolve;
 pub mod schema;
+mod share;
 pub mod takeover;
 mod unmarked;
 pub mod watches;
 pub mod waves;
+mod writer;
 
 pub use member::{Member, MemberOptions};
 pub use outcome::{Desired, Outcome};

@@ -26,6 +26,7 @@ use crate::object::{FIELD_MANAGER, state_of_meta};
 use crate::promised::Promised;
 use crate::unmarked::Unmarked;
 use crate::watches::{AT_ONCE, Scope, Wake, Watches};
+use crate::writer::MemberWriter;
 
 /// How long to wait for the first list of AppliedWorks before reading a single one.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
@@ -47,7 +48,8 @@ pub struct MemberOptions {
 /// See the module.
 pub struct Member {
     pub(crate) cluster: String,
-    pub(crate) writer: Writer,
+    pub(crate) writer: MemberWriter,
+    pub(crate) wake: Wake,
     pub(crate) applier: Applier,
     pub(crate) discovery: Discovery,
     pub(crate) concurrency: usize,
@@ -88,7 +90,8 @@ impl Member {
         Arc::new(Self {
             cluster: options.cluster,
             applier: Applier::new(writer.clone()),
-            writer,
+            writer: MemberWriter::new(writer),
+            wake: Arc::clone(&options.wake),
             discovery: Discovery::new(options.client.clone()),
             concurrency: options.concurrency.max(1),
             unmarked: Unmarked::new(options.client.clone(), Arc::clone(&options.wake)),
@@ -137,7 +140,9 @@ impl Member {
     }
 
     pub(crate) fn remove_work_lock(&self, work: &str) {
-        self.work_locks.remove(work);
+        // Somebody who waits for the lock must not get it while the next caller gets a new one.
+        self.work_locks
+            .remove_if(work, |_, lock| Arc::strong_count(lock) == 1);
     }
 
     /// The AppliedWork with labels that identify its owner, if two placements may claim the name. This must happen

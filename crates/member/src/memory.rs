@@ -1,6 +1,6 @@
 //! Facts about objects that are remembered between two passes. Losing them costs only a few more requests.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,6 +42,8 @@ struct State {
     stuck_from: HashMap<ManifestId, Instant>,
     /// UID and last state of Jobs whose deletion a watch has reported.
     deleted_jobs: HashMap<ManifestId, (String, JobState)>,
+    /// By name of a Namespace: the Works that share it with its owner.
+    sharers: HashMap<String, BTreeSet<String>>,
     /// The comparisons of each Work's last pass.
     comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
 }
@@ -92,6 +94,19 @@ impl Memory {
             true => memory.comparisons.remove(work),
             false => memory.comparisons.insert(work.to_owned(), all),
         };
+    }
+
+    /// Records that a Work shares a Namespace, so that its changes wake that Work, too.
+    pub(crate) fn note_sharer(&self, namespace: &str, work: &str) {
+        let mut memory = self.lock();
+        let works = memory.sharers.entry(namespace.to_owned()).or_default();
+        works.insert(work.to_owned());
+    }
+
+    /// The Works that share an object with its owner.
+    pub(crate) fn sharers(&self, id: &ManifestId) -> BTreeSet<String> {
+        let works = (id.kind == "Namespace").then(|| self.lock().sharers.get(&id.name).cloned());
+        works.flatten().unwrap_or_default()
     }
 
     /// Records the state in which a Job was deleted.
@@ -261,6 +276,10 @@ impl Memory {
     /// Forgets the failures and comparisons of a deleted Work.
     pub fn end(&self, work: &str) {
         self.lock().comparisons.remove(work);
+        self.lock().sharers.retain(|_, works| {
+            works.remove(work);
+            !works.is_empty()
+        });
         self.lock().failures.retain(|_, failures| {
             failures.remove(work);
             !failures.is_empty()

@@ -49,6 +49,31 @@ pub fn owner_reference(work: &AppliedWork) -> Value {
     })
 }
 
+/// The patch that makes one AppliedWork the owner of an object in place of another.
+pub(crate) fn with_owner(
+    live: &DynamicObject,
+    from: &AppliedWork,
+    to: &AppliedWork,
+) -> Option<json_patch::Patch> {
+    let ends = [from.metadata.uid.as_ref()?, to.metadata.uid.as_ref()?];
+    let owners = live.metadata.owner_references.iter().flatten();
+    let others = owners.filter(|owner| !ends.contains(&&owner.uid));
+    let next: Vec<Value> = others
+        .map(|owner| json!(owner))
+        .chain([owner_reference(to)])
+        .collect();
+    let op = if live.metadata.owner_references.is_some() {
+        "replace"
+    } else {
+        "add"
+    };
+    serde_json::from_value(json!([
+        {"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version},
+        {"op": op, "path": "/metadata/ownerReferences", "value": next},
+    ]))
+    .ok()
+}
+
 /// The object in the form in which it is applied: the manifest with marks and owner; none if its metadata is
 /// malformed.
 #[must_use]

@@ -8,17 +8,15 @@
 use std::collections::HashSet;
 
 use futures::FutureExt;
-use kube::ResourceExt;
-use kube::core::{ApiResource, DynamicObject};
-use serde_json::json;
+use kube::core::DynamicObject;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkStatus};
-use windlass_cluster::{ApiError, Propagation};
+use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
 use crate::inventory::id_of;
 use crate::member::{Member, belongs_to_another};
-use crate::object::owner_reference;
+use crate::object::{is_owned_by, with_owner};
 
 /// The objects that one AppliedWork should get.
 #[derive(Clone, Debug)]
@@ -77,11 +75,7 @@ impl Member {
             let target = self.made_work(parent, into, namespace).await?;
             let source = self.shift(source, target, entries).await?;
             // If an object still refers to the AppliedWork, the object stays.
-            let kind = ApiResource::erase::<AppliedWork>(&());
-            let uid = source.uid();
-            self.writer
-                .delete_dyn(&kind, None, name, uid.as_deref(), Propagation::Orphan)
-                .await?;
+            self.writer.orphan_work(&source).await?;
         }
         Ok(())
     }
@@ -207,26 +201,14 @@ fn moved(
     source: &AppliedWork,
     target: &AppliedWork,
 ) -> Option<json_patch::Patch> {
-    let owners = live.metadata.owner_references.as_deref()?;
-    let (from, to) = (source.uid()?, target.uid()?);
-    if !owners.iter().any(|owner| owner.uid == from) {
-        return None;
-    }
-    let mut next: Vec<_> = owners
-        .iter()
-        .filter(|owner| owner.uid != from && owner.uid != to)
-        .map(|owner| json!(owner))
-        .collect();
-    next.push(owner_reference(target));
-    serde_json::from_value(json!([
-        {"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version},
-        {"op": "replace", "path": "/metadata/ownerReferences", "value": next},
-    ]))
-    .ok()
+    with_owner(live, source, target)
+        .filter(|_| is_owned_by(live, source.metadata.uid.as_deref().unwrap_or_default()))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

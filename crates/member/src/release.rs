@@ -9,17 +9,16 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kube::core::ApiResource;
 use windlass_api::finalizers;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
-use windlass_cluster::{ApiError, Propagation, clock};
+use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
-use crate::inventory::{Inventory, id_of};
+use crate::inventory::{Inventory, id_of, inventory_of};
 use crate::member::Member;
 use crate::object::works_of;
-use crate::remove::{Fate, Progress, Removal, RemovalStep};
+use crate::remove::{Fate, Progress, Removal, RemovalStep, Task};
 
 /// Finalizer on an AppliedWork that is being deleted: its objects must be released first.
 const FINALIZER: &str = "windlass.dev/release";
@@ -37,12 +36,6 @@ pub(crate) fn is_being_released(work: &AppliedWork) -> bool {
 
 pub(crate) fn is_held(work: &AppliedWork) -> bool {
     finalizers::has(work, FINALIZER)
-}
-
-/// The inventory of an AppliedWork.
-pub(crate) fn inventory_of(work: &AppliedWork) -> Inventory {
-    let status = work.status.as_ref();
-    Inventory::of(status.and_then(|status| status.applied_resources.as_deref()))
 }
 
 /// What has happened to released objects.
@@ -95,7 +88,7 @@ impl Member {
     pub(crate) async fn release_all(
         &self,
         work: AppliedWork,
-        fate: Fate,
+        fate: Fate<'_>,
     ) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
         let about = Digest::of_bytes(b"removal");
         let name = work.name_any();
@@ -108,7 +101,14 @@ impl Member {
                 clock::sleep(PAUSE).await;
             }
             let removed = self
-                .remove_entries(inventory.entries(), &work, fate, about)
+                .remove_entries(
+                    inventory.entries(),
+                    Task {
+                        work: &work,
+                        fate,
+                        about,
+                    },
+                )
                 .await?;
             if removed.waits.is_empty() && removed.released == 0 {
                 self.let_go_of(&name).await?;
@@ -138,11 +138,7 @@ impl Member {
         if let Some(held) = self.writer.add_finalizer(work, FINALIZER).await? {
             self.observe_work(held);
         }
-        let kind = ApiResource::erase::<AppliedWork>(&());
-        let (name, uid) = (work.name_any(), work.uid());
-        self.writer
-            .delete_dyn(&kind, None, &name, uid.as_deref(), Propagation::Orphan)
-            .await
+        self.writer.orphan_work(work).await
     }
 
     /// Removes the finalizer from an AppliedWork, if it has it.

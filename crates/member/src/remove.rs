@@ -1,34 +1,38 @@
-//! Removes placed objects: created objects are deleted, adopted ones released
-//! (docs/design.md#created-and-adopted-objects). Dependent objects are removed first: custom resources before the
-//! controllers that remove their finalizers, and everything before the Namespace or CustomResourceDefinition that
-//! contains it.
+//! Removes placed objects. [`decide`] says what happens to each: this module collects the facts, and carries the
+//! verdicts out. Dependent objects are removed first: custom resources before the controllers that remove their
+//! finalizers, and everything before the Namespace or CustomResourceDefinition that contains it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::FutureExt;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::conditions::ManifestReason;
-use windlass_api::labels;
 pub use windlass_api::work::RemovalMode;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
-use windlass_cluster::{ApiError, Propagation, clock};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::{
+    Case, CoOwner, Contents, Hold, Permit, Rollout, Verdict, decide, is_container, is_kept,
+};
 use windlass_render::manifest::{ManifestId, Problem, is_own};
 use windlass_render::revision::Record;
 use windlass_status::digest::Digest;
 
-use crate::decision::{
-    self, Action, Content, DesiredState, Found, Inside, Ownership, Refusal, decide,
-};
-use crate::inventory::id_of;
+use crate::demand::{Assessment, Demand};
+use crate::hand_over::Bequest;
+use crate::inventory::{HANDED_OVER, id_of};
 use crate::member::{Member, gvk_of};
-use crate::object::{OWNER_KIND, finalizers, is_going, is_ours, release};
-use crate::watches::is_container;
+use crate::object::{OWNER_KIND, as_json, finalizers, is_ours, release};
 use crate::waves::{LAST, wave};
 
 /// How long to wait before the next look if no change is reported.
 const WAIT: Duration = Duration::from_secs(2);
+/// The same, after another writer was faster.
+const SOON: Duration = Duration::from_millis(200);
+/// The same, for an object that a later version contains. Usually that version arrives first.
+const LATER: Duration = Duration::from_secs(60);
 
 /// The state of a removal.
 #[derive(Debug)]
@@ -75,23 +79,42 @@ impl From<Removal> for RemovalStep {
 }
 
 /// What happens to objects that are no longer desired.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
-    /// Created objects are deleted. Objects that were adopted, or that others own, too, are released.
-    Removed,
-    /// The same, but an object that others own, too, stays in the inventory until they release it, because somebody
-    /// must know about it.
-    Pruned,
+#[derive(Clone, Copy)]
+pub(crate) enum Fate<'a> {
+    /// Their placement leaves the cluster.
+    Removed(&'a dyn Demand),
+    /// A version of their placement drops them, and has got this far.
+    Pruned(&'a dyn Demand, Rollout),
     /// They stay, without an owner.
     Released,
     /// The same, but their placement can recognize the objects that it created.
     Left,
 }
 
-impl Fate {
-    const fn keeps(self) -> bool {
-        matches!(self, Self::Released | Self::Left)
+impl<'a> Fate<'a> {
+    /// None if nobody asked for a deletion.
+    const fn demand(self) -> Option<&'a dyn Demand> {
+        match self {
+            Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
+            Self::Released | Self::Left => None,
+        }
     }
+}
+
+/// One step of a removal.
+#[derive(Clone, Copy)]
+pub(crate) struct Task<'a> {
+    pub work: &'a AppliedWork,
+    pub fate: Fate<'a>,
+    /// The digest under which failures are stored.
+    pub about: Digest,
+}
+
+/// An object on the cluster that belongs to the AppliedWork.
+struct Found<'a> {
+    object: Bequest<'a>,
+    id: ManifestId,
+    has_dependents: bool,
 }
 
 /// The progress of removing some objects.
@@ -124,53 +147,60 @@ enum ObjectState {
     /// It is being deleted. The text lists the finalizers that block it.
     Deleting(String),
     Waits(String, Duration, Progress),
+    /// It stays until something changes that triggers a pass.
+    Held(Hold),
 }
 
 impl Removed {
-    fn wait(&mut self, what: String, retry: Duration, progress: Progress) {
+    fn wait(&mut self, what: String, retry: Option<Duration>, progress: Progress) {
         self.waits.push(what);
         if progress == Progress::Blocked {
             self.progress = progress;
         }
-        self.retry = self.retry.into_iter().chain([retry]).min();
+        self.retry = self.retry.into_iter().chain(retry).min();
     }
 }
 
 impl Member {
-    /// Removes or releases the objects of some entries. `about` is the digest under which failures are stored.
+    /// Deletes, releases or hands over the objects of some entries.
     ///
     /// # Errors
     /// The cluster did not answer.
     pub(crate) async fn remove_entries(
         &self,
         entries: &[AppliedResourceMeta],
-        work: &AppliedWork,
-        fate: Fate,
-        about: Digest,
+        task: Task<'_>,
     ) -> Result<Removed, ApiError> {
         let mut removed = Removed::default();
-        let mut waves: Vec<u16> = entries.iter().map(|entry| wave(&id_of(entry))).collect();
-        waves.sort_unstable();
-        waves.dedup();
-        for number in waves.into_iter().rev() {
-            // An object that contains others waits until they are deleted.
-            let may_go =
-                |id: &ManifestId| fate.keeps() || removed.waits.is_empty() || !is_container(id);
-            let batch: Vec<&AppliedResourceMeta> = entries
-                .iter()
-                .filter(|entry| wave(&id_of(entry)) == number && may_go(&id_of(entry)))
-                .collect();
-            let requests = batch
-                .iter()
-                .map(|entry| self.remove_entry(entry, work, fate, about).boxed());
-            let answers = self.all(requests.collect()).await;
-            for (entry, state) in batch.into_iter().zip(answers) {
-                self.note_removed(&mut removed, work, id_of(entry), state, about)?;
+        let mut waves: BTreeMap<u16, Vec<&AppliedResourceMeta>> = BTreeMap::new();
+        for entry in entries {
+            waves.entry(wave(&id_of(entry))).or_default().push(entry);
+        }
+        let mut has_custom_resources = false;
+        for (number, batch) in waves.into_iter().rev() {
+            let waits = !removed.waits.is_empty();
+            let has_dependents =
+                |id: &ManifestId| has_custom_resources || waits && is_container(id);
+            let batch = worth_reading(batch, has_dependents, task.fate).await;
+            let reads = batch.iter().map(|entry| self.find(entry, task).boxed());
+            let (mut found, mut states) = (Vec::new(), Vec::new());
+            for (entry, read) in batch.iter().zip(self.all(reads.collect()).await) {
+                let id = id_of(entry);
+                match read {
+                    Ok(Ok(object)) => found.push(Found {
+                        object,
+                        has_dependents: has_dependents(&id),
+                        id,
+                    }),
+                    Ok(Err(state)) => states.push((id, Ok(state))),
+                    Err(error) => states.push((id, Err(error))),
+                }
             }
-            // The controllers that remove the finalizers of custom resources must still exist.
-            if number == LAST && !removed.waits.is_empty() && !fate.keeps() {
-                break;
+            states.extend(self.settle_all(found, task).await);
+            for (id, state) in states {
+                self.note_removed(&mut removed, task.work, id, state, task.about)?;
             }
+            has_custom_resources |= number == LAST && !removed.waits.is_empty();
         }
         removed.waits.sort();
         removed.stuck.sort();
@@ -205,13 +235,27 @@ impl Member {
                     true => Progress::Routine,
                     false => Progress::Blocked,
                 };
-                removed.wait(format!("{id} to be gone{finalizers}"), WAIT, progress);
+                removed.wait(format!("{id} to be gone{finalizers}"), Some(WAIT), progress);
             }
             Ok(ObjectState::Waits(what, wait, progress)) => {
                 if self.memory.is_stuck(&id, false, clock::monotonic()) {
                     removed.stuck.push((id, what.clone()));
                 }
-                removed.wait(what, wait, progress);
+                removed.wait(what, Some(wait), progress);
+            }
+            Ok(ObjectState::Held(hold)) => {
+                let what = hold.explain(&id);
+                if self
+                    .memory
+                    .is_stuck(&id, hold == Hold::Protected, clock::monotonic())
+                {
+                    removed.stuck.push((id, what.clone()));
+                }
+                removed.wait(
+                    what,
+                    (hold == Hold::Wanted).then_some(LATER),
+                    Progress::Blocked,
+                );
             }
             Err(error) if error.is_outage() => return Err(error),
             Err(error) => {
@@ -229,115 +273,147 @@ impl Member {
                 );
                 self.memory.is_stuck(&id, true, clock::monotonic());
                 removed.stuck.push((id, problem.message.clone()));
-                removed.wait(problem.message, wait, Progress::Blocked);
+                removed.wait(problem.message, Some(wait), Progress::Blocked);
             }
         }
         Ok(())
     }
 
-    async fn remove_entry(
+    /// The object of an entry, or its state if there is nothing to decide now.
+    async fn find<'a>(
         &self,
-        entry: &AppliedResourceMeta,
-        work: &AppliedWork,
-        fate: Fate,
-        about: Digest,
-    ) -> Result<ObjectState, ApiError> {
+        entry: &'a AppliedResourceMeta,
+        task: Task<'_>,
+    ) -> Result<Result<Bequest<'a>, ObjectState>, ApiError> {
         let id = id_of(entry);
         let held = self
             .memory
-            .held(name_of(work), &id, about, clock::monotonic());
+            .held(name_of(task.work), &id, task.about, clock::monotonic());
         if let Some((problem, left)) = held {
-            return Ok(ObjectState::Waits(problem.message, left, Progress::Blocked));
+            return Ok(Err(ObjectState::Waits(
+                problem.message,
+                left,
+                Progress::Blocked,
+            )));
         }
         let Some(kind) = self.kind_of(entry, &id).await? else {
-            return Ok(ObjectState::Gone);
+            return Ok(Err(ObjectState::Gone));
         };
-        let Some(live) = self
+        let live = self
             .writer
             .get_dyn(&kind, id.namespace.as_deref(), &id.name)
-            .await?
-        else {
-            return Ok(ObjectState::Gone);
-        };
-        let (action, held) = self.removal_of(entry, &live, work, fate).await?;
-        match action {
-            Action::Release => {
-                let creator = creator(&id, entry, work, fate);
-                self.release(&kind, live, uid_of(work), creator).await
-            }
-            Action::Refuse(Refusal::Shared) => {
-                let other = other_owner(&live, uid_of(work));
-                let whose = other.map(|other| format!("{} {}", other.kind, other.name));
-                let why = format!("it is also owned by {}", whose.unwrap_or_default());
-                Err(ApiError::Rejected(why))
-            }
-            Action::Refuse(_) => {
-                let problem = Problem {
-                    reason: ManifestReason::Failed,
-                    message: held,
-                };
-                let now = clock::monotonic();
-                let name = name_of(work);
-                let wait = self.memory.failed(name, &id, about, &problem, None, now);
-                Ok(ObjectState::Waits(problem.message, wait, Progress::Blocked))
-            }
-            Action::Wait => Ok(ObjectState::Deleting(finalizers(&live))),
-            Action::Delete => self.delete(&kind, &id, &live).await,
-            _ => Ok(ObjectState::Gone),
-        }
+            .await?;
+        let is_work = |name: &str, uid: &str| self.is_work(name, uid);
+        let live =
+            live.filter(|live| is_ours(live, uid_of(task.work), entry.uid.as_deref(), is_work));
+        Ok(live
+            .map(|live| Bequest { entry, kind, live })
+            .ok_or(ObjectState::Gone))
     }
 
-    /// Decides about an object that is no longer desired. The text names objects of others that it contains.
-    async fn removal_of(
+    /// Decides about objects that were read a moment ago, and carries the verdicts out. The placements are asked only
+    /// now, because a cluster that hangs may have delayed the reads for a long time.
+    async fn settle_all(
         &self,
-        entry: &AppliedResourceMeta,
-        live: &DynamicObject,
-        work: &AppliedWork,
-        fate: Fate,
-    ) -> Result<(Action, String), ApiError> {
-        let (id, work_uid) = (id_of(entry), uid_of(work));
-        let is_work = |name: &str, uid: &str| self.is_work(name, uid);
-        let is_ours = is_ours(live, work_uid, entry.uid.as_deref(), is_work);
-        let other = other_owner(live, work_uid);
-        let found = Found::Object {
-            ownership: match (is_ours, other) {
-                (false, _) => Ownership::Unowned,
-                (true, None) => Ownership::Ours,
-                (true, Some(_)) => Ownership::Shared,
-            },
-            is_going: is_going(live),
+        found: Vec<Found<'_>>,
+        task: Task<'_>,
+    ) -> Vec<(ManifestId, Result<ObjectState, ApiError>)> {
+        let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
+        let assessments = match task.fate.demand() {
+            Some(demand) if !ids.is_empty() => demand.assess(&ids).await,
+            _ => Vec::new(),
         };
-        let removal = removal(&id, entry, fate, other);
-        let action = |inside| {
-            decide(found, DesiredState::Absent(removal, inside), || {
-                Content::Equal
-            })
-        };
-        Ok(match action(Inside::Unknown) {
-            Action::Inspect => match self.held_by_contents(&id, live, work_uid).await? {
-                Some(held) => (action(Inside::Others), held),
-                None => (action(Inside::Nothing), String::new()),
-            },
-            action => (action, String::new()),
-        })
+        let steps = found
+            .iter()
+            .enumerate()
+            .map(|(at, found)| self.settle_one(found, assessments.get(at), task).boxed());
+        let steps = self.all(steps.collect()).await;
+        let mut states = Vec::new();
+        let mut bequests: BTreeMap<ObjectKey, Vec<Bequest<'_>>> = BTreeMap::new();
+        for (found, step) in found.into_iter().zip(steps) {
+            match step {
+                Ok(Err(heir)) => bequests.entry(heir).or_default().push(found.object),
+                Ok(Ok(state)) => states.push((found.id, Ok(state))),
+                Err(error) => states.push((found.id, Err(error))),
+            }
+        }
+        for ((heir, objects), demand) in bequests.iter().zip(task.fate.demand().iter().cycle()) {
+            let results = self.hand_over(task.work, (heir, *demand), objects).await;
+            let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
+            for (object, result) in objects.iter().zip(results) {
+                let id = id_of(object.entry);
+                let what = format!("{id} to be handed over to placement {heir}");
+                let state = result.map(|is_done| match is_done {
+                    true => ObjectState::Gone,
+                    false => ObjectState::Waits(what, SOON, Progress::Routine),
+                });
+                states.push((id, state));
+            }
+        }
+        states
+    }
+
+    /// The state of an object after its verdict, or the placement that must get it.
+    async fn settle_one(
+        &self,
+        found: &Found<'_>,
+        assessment: Option<&Assessment>,
+        task: Task<'_>,
+    ) -> Result<Result<ObjectState, ObjectKey>, ApiError> {
+        let (id, live) = (&found.id, &found.object.live);
+        let mut verdict = verdict_of(found, assessment, Contents::Unknown, task);
+        if let (Verdict::Inspect, Some(demand)) = (&verdict, task.fate.demand()) {
+            let goes_on = matches!(task.fate, Fate::Pruned(..));
+            let contents = self
+                .contents(id, live, (uid_of(task.work), goes_on))
+                .await?;
+            let again = demand.assess(std::slice::from_ref(id)).await;
+            verdict = verdict_of(found, again.first(), contents, task);
+        }
+        Ok(Ok(match verdict {
+            Verdict::HandOver(heir) => return Ok(Err(heir)),
+            Verdict::Delete(permit) => self.delete(&found.object, &permit, task).await?,
+            Verdict::Release => {
+                let marks = marks_of(found, assessment, task);
+                self.release(&found.object.kind, live.clone(), uid_of(task.work), marks)
+                    .await?
+            }
+            Verdict::Hold(Hold::Terminating) => ObjectState::Deleting(finalizers(live)),
+            Verdict::Hold(Hold::CoOwned(owner)) => {
+                return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
+            }
+            // No watch reports the end of these.
+            Verdict::Hold(hold @ (Hold::Contents(_) | Hold::Undecided(_))) => {
+                let problem = Problem {
+                    reason: ManifestReason::Failed,
+                    message: hold.explain(id),
+                };
+                let (name, now) = (name_of(task.work), clock::monotonic());
+                let wait = self
+                    .memory
+                    .failed(name, id, task.about, &problem, None, now);
+                ObjectState::Waits(problem.message, wait, Progress::Blocked)
+            }
+            Verdict::Hold(hold) => ObjectState::Held(hold),
+            _ => ObjectState::Waits(format!("a decision about {id}"), WAIT, Progress::Blocked),
+        }))
     }
 
     async fn delete(
         &self,
-        kind: &ApiResource,
-        id: &ManifestId,
-        live: &DynamicObject,
+        object: &Bequest<'_>,
+        permit: &Permit,
+        task: Task<'_>,
     ) -> Result<ObjectState, ApiError> {
-        let (namespace, uid) = (id.namespace.as_deref(), live.metadata.uid.as_deref());
-        self.writer
-            .delete_dyn(kind, namespace, &id.name, uid, Propagation::Background)
-            .await?;
+        let (id, kind, live) = (permit.id(), &object.kind, &object.live);
+        self.writer.delete(kind, permit).await?;
+        task.fate.demand().inspect(|demand| demand.deleted(permit));
         // An object without finalizers or content is deleted when the server answers.
         let lingers = !live.finalizers().is_empty() || is_container(id) || id.kind == "Pod";
         if lingers
             && self
                 .writer
-                .get_dyn(kind, namespace, &id.name)
+                .get_dyn(kind, id.namespace.as_deref(), &id.name)
                 .await?
                 .is_some()
         {
@@ -351,13 +427,12 @@ impl Member {
         kind: &ApiResource,
         mut live: DynamicObject,
         work_uid: &str,
-        creator: Option<String>,
+        marks: Vec<(String, String)>,
     ) -> Result<ObjectState, ApiError> {
         let before = live.clone();
         release(&mut live, work_uid);
-        if let Some(uid) = creator {
-            live.annotations_mut()
-                .insert(labels::CREATED_BY.to_owned(), uid);
+        if !marks.is_empty() {
+            live.annotations_mut().extend(marks);
         }
         let uid = live.uid().unwrap_or_default();
         if live == before {
@@ -371,7 +446,7 @@ impl Member {
             // Somebody else has changed the object. The next step reads it again.
             Err(ApiError::Conflict(_)) => Ok(ObjectState::Waits(
                 format!("{} {} to be released", kind.kind, live.name_any()),
-                Duration::from_millis(200),
+                SOON,
                 Progress::Routine,
             )),
             Err(error) => Err(error),
@@ -408,39 +483,82 @@ fn uid_of(work: &AppliedWork) -> &str {
     work.metadata.uid.as_deref().unwrap_or_default()
 }
 
-/// An owner of an object besides the AppliedWork.
-fn other_owner<'a>(live: &'a DynamicObject, work_uid: &str) -> Option<&'a OwnerReference> {
-    let mut owners = live.metadata.owner_references.iter().flatten();
-    owners.find(|owner| owner.uid != work_uid)
-}
-
-/// Decides how an object is removed. It stays if it existed before it was placed, or if the fate of its placement keeps
-/// it. If something other than a placement also owns an object that is no longer desired, a user must decide.
-fn removal(
-    id: &ManifestId,
-    entry: &AppliedResourceMeta,
-    fate: Fate,
-    other: Option<&OwnerReference>,
-) -> decision::Removal {
-    // Earlier versions placed the hub's own objects. They are released, because they would be deleted with their owner.
-    if is_own(id) || fate.keeps() || entry.origin == Some(Origin::Adopted) {
-        decision::Removal::Release
-    } else if fate == Fate::Pruned && other.is_some_and(|other| other.kind != OWNER_KIND) {
-        decision::Removal::DeleteUnshared
-    } else {
-        decision::Removal::Delete
+/// The entries without those that can only wait: other objects depend on them, and nobody wants them. A version that
+/// drops objects reports on each of them.
+async fn worth_reading<'a>(
+    batch: Vec<&'a AppliedResourceMeta>,
+    has_dependents: impl Fn(&ManifestId) -> bool,
+    fate: Fate<'_>,
+) -> Vec<&'a AppliedResourceMeta> {
+    let Fate::Removed(demand) = fate else {
+        return batch;
+    };
+    let (waiting, mut free): (Vec<_>, Vec<_>) = batch
+        .into_iter()
+        .partition(|entry| has_dependents(&id_of(entry)));
+    if !waiting.is_empty() {
+        let ids: Vec<ManifestId> = waiting.iter().map(|entry| id_of(entry)).collect();
+        let assessed = waiting.into_iter().zip(demand.assess(&ids).await);
+        free.extend(
+            assessed.filter_map(|(entry, assessment)| assessment.is_wanted().then_some(entry)),
+        );
     }
+    free
 }
 
-/// The placement that a released object names as its creator. That placement may take the object over later.
-fn creator(
-    id: &ManifestId,
-    entry: &AppliedResourceMeta,
-    work: &AppliedWork,
-    fate: Fate,
-) -> Option<String> {
-    let record = Record::of(work);
-    let is_created = entry.origin != Some(Origin::Adopted) && !record.is_taking;
-    let creator = record.revision.map(|revision| revision.placement_uid);
-    creator.filter(|_| fate == Fate::Left && is_created && !is_own(id))
+/// Collects the facts about an object, and decides.
+fn verdict_of(
+    found: &Found<'_>,
+    assessment: Option<&Assessment>,
+    contents: Contents,
+    task: Task<'_>,
+) -> Verdict {
+    let (Some(demand), Some(assessment)) = (task.fate.demand(), assessment) else {
+        return Verdict::Release;
+    };
+    let Bequest { entry, live, .. } = &found.object;
+    let (object, own) = (as_json(live), demand.placement());
+    let wants = assessment.wants_of(own, entry.ordinal == HANDED_OVER);
+    let mut case = Case::new((&found.id, &object), own, Some(assessment.cause), &wants);
+    case.is_adopted = entry.origin == Some(Origin::Adopted);
+    case.is_kept |= assessment.is_kept;
+    case.has_dependents = found.has_dependents;
+    case.contents = contents;
+    case.protection = demand.protection();
+    if let Fate::Pruned(_, rollout) = task.fate {
+        case.rollout = rollout;
+    }
+    let mut owners = live.owner_references().iter();
+    case.co_owner = match owners.find(|owner| owner.uid != uid_of(task.work)) {
+        None => CoOwner::Nobody,
+        Some(owner) if owner.kind == OWNER_KIND => CoOwner::Work,
+        Some(owner) => CoOwner::Other(format!("{} {}", owner.kind, owner.name)),
+    };
+    decide(&case)
+}
+
+/// The annotations of a released object: that it is kept, which also keeps its Namespace, and the placement that
+/// created it. That placement may take it over later.
+fn marks_of(
+    found: &Found<'_>,
+    assessment: Option<&Assessment>,
+    task: Task<'_>,
+) -> Vec<(String, String)> {
+    let is_marked = is_kept(&as_json(&found.object.live));
+    let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
+    let may_return = match task.fate {
+        Fate::Left => true,
+        Fate::Released => false,
+        Fate::Removed(_) | Fate::Pruned(..) => {
+            is_marked || must_be_marked || is_container(&found.id)
+        }
+    };
+    let record = Record::of(task.work);
+    let is_created = found.object.entry.origin != Some(Origin::Adopted) && !record.is_taking;
+    let creator = record
+        .revision
+        .filter(|_| may_return && is_created && !is_own(&found.id));
+    let creator = creator.map(|revision| (labels::CREATED_BY.to_owned(), revision.placement_uid));
+    let kept = must_be_marked.then(|| (labels::KEEP.to_owned(), "true".to_owned()));
+    creator.into_iter().chain(kept).collect()
 }

@@ -1,21 +1,22 @@
 //! Removes a Work: first its objects, then its AppliedWork.
 
 use kube::ResourceExt;
-use kube::core::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::work::{AppliedWork, AppliedWorkStatus, RemovalMode};
+use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
-use windlass_cluster::{ApiError, Propagation};
+use windlass_render::deletion::Cause;
 use windlass_render::parent::whose;
 use windlass_render::revision::Record;
 use windlass_status::digest::Digest;
 
 use crate::claim::Intent;
-use crate::inventory::{Inventory, id_of};
+use crate::demand::{Alone, Demand};
+use crate::inventory::{Inventory, id_of, inventory_of};
 use crate::member::{Member, belongs_to_another, gvk_of};
-use crate::release::{inventory_of, is_held};
-use crate::remove::{Fate, Removal, RemovalStep};
+use crate::release::is_held;
+use crate::remove::{Fate, Removal, RemovalStep, Task};
 
 impl Member {
     /// Takes the next step of removing a Work. Every step is safe to repeat.
@@ -44,13 +45,30 @@ impl Member {
         uid: Option<&str>,
         mode: RemovalMode,
     ) -> RemovalStep {
+        let cause = match mode {
+            RemovalMode::Purge => Cause::Purged,
+            _ => Cause::PlacementDeleted,
+        };
+        let demand = Alone::demand(placement, cause, false);
+        self.remove_among(work, uid, mode, &*demand).await
+    }
+
+    /// As [`Self::remove_step`], for one of several placements. Objects that another one wants are handed over.
+    pub async fn remove_among(
+        &self,
+        work: &str,
+        uid: Option<&str>,
+        mode: RemovalMode,
+        demand: &dyn Demand,
+    ) -> RemovalStep {
         let work_lock = self.work_lock(work);
         let held = work_lock.lock().await;
-        let result = self.remove_all(work, (placement, uid), mode).await;
+        let result = self.remove_all(work, (demand, uid), mode).await;
         if result.is_ok() {
             self.note_contact();
         }
         drop(held);
+        drop(work_lock);
         let step = result.unwrap_or_else(|error| Removal::Failed(error).into());
         if matches!(step.removal, Removal::Done | Removal::OtherPlacement) {
             self.watches.mirror(work, false);
@@ -65,14 +83,14 @@ impl Member {
     async fn remove_all(
         &self,
         name: &str,
-        (placement, uid): (&ObjectKey, Option<&str>),
+        (demand, uid): (&dyn Demand, Option<&str>),
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
         // Removals are rare and must be certain, so the inventory is read again.
         let Some(work) = self.read_work(name).await? else {
             return Ok(Removal::Done.into());
         };
-        if whose(&work).is_some_and(|owner| owner != *placement) {
+        if whose(&work).is_some_and(|owner| owner != *demand.placement()) {
             return Ok(Removal::Done.into());
         }
         let record = Record::of(&work);
@@ -107,19 +125,27 @@ impl Member {
             }
             return Ok(step);
         }
-        self.delete_all(work).await
+        self.delete_all(work, demand).await
     }
 
     /// Deletes the objects of an AppliedWork, then the AppliedWork.
-    async fn delete_all(&self, work: AppliedWork) -> Result<RemovalStep, ApiError> {
+    async fn delete_all(
+        &self,
+        work: AppliedWork,
+        demand: &dyn Demand,
+    ) -> Result<RemovalStep, ApiError> {
         let name = &work.name_any();
-        let (uid, is_held) = (work.uid().unwrap_or_default(), is_held(&work));
+        let is_held = is_held(&work);
         let inventory = inventory_of(&work);
         self.claim_kinds_of(name, &inventory).await?;
         let about = Digest::of_bytes(b"removal");
-        let removed = self
-            .remove_entries(inventory.entries(), &work, Fate::Removed, about)
-            .await?;
+        let task = Task {
+            work: &work,
+            fate: Fate::Removed(demand),
+            about,
+        };
+        let removed = self.remove_entries(inventory.entries(), task).await?;
+        let left = inventory.without(&removed.gone);
         if !removed.waits.is_empty() {
             if !removed.gone.is_empty() {
                 // The inventory then lists only what is left, so the next step needs fewer requests.
@@ -128,7 +154,7 @@ impl Member {
                     .status
                     .as_ref()
                     .and_then(|status| status.digest.clone());
-                let applied_resources = inventory.without(&removed.gone).into_status();
+                let applied_resources = left.into_status();
                 changed.status = Some(AppliedWorkStatus {
                     applied_resources,
                     digest,
@@ -142,11 +168,7 @@ impl Member {
             let progress = removed.progress;
             return Ok(RemovalStep { removal, progress });
         }
-        // If an object still refers to the AppliedWork, the object is deleted, too.
-        let kind = ApiResource::erase::<AppliedWork>(&());
-        self.writer
-            .delete_dyn(&kind, None, name, Some(&uid), Propagation::Background)
-            .await?;
+        self.writer.delete_work(&work, &left).await?;
         if is_held {
             self.let_go_of(name).await?;
         }

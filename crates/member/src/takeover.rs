@@ -106,12 +106,14 @@ pub(crate) fn problem(
     let message = if apply.when_to_take_over == WhenToTakeOver::Never {
         reason = ManifestReason::NotTakenOver;
         format!(
-            "{id} already exists, and this placement did not create it; delete it, or set whenToTakeOver to Always"
+            "{id} already exists, and this placement did not create it; set whenToTakeOver to Always, or delete it \
+             with any data in it"
         )
     } else {
         match owner(live, dead_owners) {
             Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND => format!(
-                "another placement also places {id} on this cluster (AppliedWork {}); remove it from one of them",
+                "another placement also places {id} on this cluster (AppliedWork {}); remove it from one of them: \
+                 the other one then gets it in place, and nothing is deleted",
                 other.name
             ),
             Some(other) if why == Refusal::Owner => format!(

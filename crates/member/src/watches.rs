@@ -18,6 +18,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::assess;
+use windlass_render::deletion::is_container;
 use windlass_render::manifest::ManifestId;
 
 use crate::jobs::JobState;
@@ -250,6 +251,9 @@ impl Listener {
 
     fn handle_change(&self, template: &ManifestId, change: &Change<DynamicObject>) {
         let id = id_in(template, &change.key);
+        for work in self.memory.sharers(&id) {
+            (self.wake)(&work, AT_ONCE);
+        }
         match &change.new {
             None => {
                 // A Work that waits for another placement to release the object can continue.
@@ -306,14 +310,6 @@ impl Listener {
             }
         }
     }
-}
-
-/// Whether an object contains others that are deleted with it.
-pub(crate) fn is_container(id: &ManifestId) -> bool {
-    matches!(
-        (id.group.as_str(), id.kind.as_str()),
-        ("", "Namespace") | ("apiextensions.k8s.io", "CustomResourceDefinition")
-    )
 }
 
 pub(crate) fn gvk(kind: &KnownKind) -> GroupVersionKind {

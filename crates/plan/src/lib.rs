@@ -1,9 +1,11 @@
 //! The decisions about a placement. This crate is pure.
 
 pub mod binding_status;
+pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
 pub mod content;
+pub mod demand;
 pub mod identifier;
 pub mod lists;
 pub mod overrides;

@@ -6,11 +6,12 @@
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
+use windlass_api::{finalizers, labels};
+use windlass_render::deletion::Cause;
 
 /// Whether a strategy keeps the placed objects when the placement is deleted.
 #[must_use]
@@ -19,6 +20,34 @@ pub fn wants_abandon(strategy: Option<&RolloutStrategy>) -> bool {
         .and_then(|strategy| strategy.delete_strategy.as_ref())
         .and_then(|strategy| strategy.propagation_policy);
     policy == Some(DeletePropagationPolicy::Abandon)
+}
+
+/// The finalizer that the API server sets on an object whose dependents must stay.
+pub const ORPHAN: &str = "orphan";
+
+/// Whether the objects of a deleted placement stay: its strategy says so, or it was deleted with `--cascade=orphan`.
+#[must_use]
+pub fn abandons(placement: &Placement) -> bool {
+    let noted = placement.annotations().get(labels::DELETE_STRATEGY);
+    wants_abandon(placement.spec.strategy.as_ref())
+        || finalizers::has(placement, ORPHAN)
+        || noted.is_some_and(|value| value == labels::ABANDON)
+}
+
+/// Why the objects of a deleted binding are deleted.
+#[must_use]
+pub fn cause(mode: RemovalMode, placement: Option<&Placement>, binding: &Binding) -> Cause {
+    if mode == RemovalMode::Purge {
+        Cause::Purged
+    } else if placement.is_none_or(|placement| placement.metadata.deletion_timestamp.is_some())
+        || binding.spec.state != BindingState::Unscheduled
+    {
+        Cause::PlacementDeleted
+    } else if binding.annotations().contains_key(labels::EVICTED) {
+        Cause::Evicted
+    } else {
+        Cause::Deselected
+    }
 }
 
 /// Records a placement's strategy on one of its bindings.
@@ -65,7 +94,7 @@ pub enum Unproven {
 /// |---|---|---|---|
 /// | leaves, with purge | | | Purge |
 /// | leaves | | | Leave |
-/// | stays | | being deleted, confirmed | Placement or Abandon, according to its deleteStrategy |
+/// | stays | | being deleted, confirmed | Placement or Abandon, according to its deleteStrategy and `--cascade` |
 /// | stays | | being deleted | undecided |
 /// | stays | Unscheduled | exists | Placement: the cluster is no longer selected |
 /// | stays | Unscheduled | does not exist | Placement or Abandon, as recorded on the binding |
@@ -95,7 +124,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
     match placement {
         Some(placement) if placement.metadata.deletion_timestamp.is_some() => {
             if is_confirmed(placement) {
-                removed(wants_abandon(placement.spec.strategy.as_ref()))
+                removed(abandons(placement))
             } else {
                 Fate::Undecided
             }

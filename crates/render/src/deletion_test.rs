@@ -111,7 +111,7 @@ fn objects_are_pruned_last() {
         for cause in [Cause::Removed, Cause::Override] {
             let found = [Rollout::Applying, Rollout::Applied, Rollout::Available].map(|rollout| {
                 verdict(&manifest(api_version, kind), cause, &[], |case| {
-                    case.rollout = rollout
+                    case.rollout = rollout;
                 })
             });
             assert_eq!(found, expected, "{kind}");
@@ -199,7 +199,7 @@ fn a_namespace_is_deleted_only_if_nothing_in_it_matters() {
     ];
     for (contents, expected) in rows {
         let found = verdict(&namespace, Cause::Evicted, &[], |case| {
-            case.contents = contents
+            case.contents = contents;
         });
         assert_eq!(found, expected);
     }

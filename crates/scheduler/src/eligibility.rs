@@ -86,6 +86,12 @@ pub fn check(cluster: &ClusterView<'_>, now: Timestamp) -> Result<Timestamp, Ine
     Ok(heartbeat_until.min(unhealthy_until))
 }
 
+/// Whether only a temporary problem keeps a cluster from getting new placements.
+#[must_use]
+pub fn may_become_eligible(cluster: &ClusterView<'_>, now: Timestamp) -> bool {
+    check(cluster, now).is_err_and(Ineligible::is_passing)
+}
+
 /// `time + duration`, but at most the latest possible time.
 pub(crate) fn after(time: Timestamp, duration: SignedDuration) -> Timestamp {
     time.checked_add(duration).unwrap_or(Timestamp::MAX)

@@ -31,7 +31,7 @@ mod taint;
 mod view;
 
 pub use decision::{MAX_DECISIONS, MAX_UNSELECTED, Schedule};
-pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE};
+pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE, may_become_eligible};
 pub use schedule::schedule;
 pub use taint::tolerates;
 pub use view::{

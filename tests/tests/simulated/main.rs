@@ -9,6 +9,7 @@
 mod architecture;
 mod bad_input;
 mod clusters;
+mod deletions;
 mod evictions;
 mod fleet;
 mod fleets;
@@ -31,6 +32,7 @@ fn main() -> std::process::ExitCode {
         architecture::tests(),
         bad_input::tests(),
         clusters::tests(),
+        deletions::tests(),
         evictions::tests(),
         fleet::tests(),
         health::tests(),

@@ -13,7 +13,7 @@ use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
-use windlass_plan::removal::confirm;
+use windlass_plan::removal::{ORPHAN, confirm};
 use windlass_plan::selection::renders::kind_of;
 
 use super::addon::AddonActor;
@@ -21,9 +21,6 @@ use super::owner::{disown, is_held, is_owned_by};
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
 use crate::installed::{crd_of, is_kind_deleted};
-
-/// The finalizer that the API server sets on an object whose dependents must stay.
-const ORPHAN: &str = "orphan";
 
 impl AddonActor {
     /// The Addon with the finalizer. If the hub has no right to set it, deleting the CustomResourceDefinition also

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use serde_json::json;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
@@ -13,13 +12,15 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::RemovalWait;
 use windlass_plan::content::Content;
-use windlass_plan::report_back;
 use windlass_plan::works::plan::{DesiredWorks, Group};
+use windlass_plan::{removal, report_back};
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
+use super::demand::Occasion;
+use super::retain::report_deletions;
 use super::{Delivery, parent};
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
@@ -29,8 +30,8 @@ impl Delivery {
     /// Writes the Works of a binding if necessary, and copies their agent's report to the binding.
     pub(super) async fn deliver_pull(
         &self,
-        (binding, placement): (&Binding, &Placement),
-        content: &Content,
+        (binding, placement): (&Arc<Binding>, &Placement),
+        content: &Arc<Content>,
         manifests: &[Arc<Manifest>],
         digest: Digest,
     ) -> Result<Next, ApiError> {
@@ -38,19 +39,17 @@ impl Delivery {
         let mut desired = desired(binding, placement, content, manifests);
         desired.accepted = self.accepted(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
-        let report_diff = desired
-            .strategy
-            .as_ref()
-            .is_some_and(|strategy| strategy.type_ == Some(ApplyStrategyType::ReportDiff));
         if !self.split(binding, &mut desired).await? {
             return Ok(Next::Event);
         }
-        let key = ObjectKey::of(binding);
-        match self
-            .pull
-            .deliver(&key, cluster, &desired, report_diff)
-            .await
-        {
+        let key = ObjectKey::of(&**binding);
+        let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
+        let (vetted, verdicts) = self.vet(cluster, desired, &*demand).await?;
+        let delivered = self.pull.deliver_vetted(&key, cluster, &vetted).await;
+        if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
+            report_deletions(&*demand, &vetted.permits);
+        }
+        match delivered {
             Ok(Delivered::NotPrepared) => Ok(Next::Event),
             Ok(Delivered::Kept(record)) => {
                 let why = Unknown::Placement;
@@ -60,7 +59,7 @@ impl Delivery {
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
             Ok(Delivered::Reported(reading)) => {
                 let copied = if self.is_mirrored(&content.placement) {
-                    let works = self.pull.current(cluster, &desired);
+                    let works = self.pull.current(cluster, &vetted.desired);
                     let statuses = report_back::of_works(&works, manifests);
                     Some(
                         self.report_back
@@ -73,6 +72,7 @@ impl Delivery {
                 let late = self
                     .write_status(binding, About::Given(digest, content), |report| {
                         report.reading(reading, &refused(manifests));
+                        report.leftovers(&verdicts.leftovers);
                         report.reported_back(mirror::copy_result(copied.as_ref()));
                     })
                     .await?;
@@ -81,7 +81,7 @@ impl Delivery {
                     Some(Ok((_, Some(again)))) => Next::After(again),
                     Some(Ok((_, None))) | None => Next::Event,
                 };
-                Ok(next.sooner(late))
+                Ok(next.sooner(late).sooner(verdicts.retry))
             }
             Err(error @ ApiError::Rejected(_)) => {
                 let message = format!("writing the Works failed: {}", error.message());
@@ -114,11 +114,33 @@ impl Delivery {
         let key = ObjectKey::of(binding);
         let uid = live.and_then(ResourceExt::uid);
         let of = (&placement, uid.as_deref());
-        let left = self.pull.remove(&key, cluster, of, what).await?;
+        self.pull.forget(&key);
+        let works = self.pull.ending(cluster, of, what);
+        if what == Removing::WorkOnly {
+            self.pull.abandon_all(&works).await?;
+        // The deletion of a Work can't be undone, and somebody may change their mind while the cluster is away.
+        } else if mode == RemovalMode::Purge || !self.members.is_silent(cluster) {
+            let occasion = Occasion::Removal(removal::cause(mode, live, binding));
+            let demand = self.demand(Arc::new(binding.clone()), occasion);
+            let verdicts = self
+                .end_works(&self.pull.carried(&works).await?, &*demand)
+                .await?;
+            if let Some((id, hold)) = verdicts.holds.first() {
+                let message = format!("removing; waiting for {}", hold.explain(id));
+                let next = self
+                    .removing(binding, RemovalWait::Blocked(message))
+                    .await?;
+                return Ok(next.sooner(verdicts.retry));
+            }
+            if !verdicts.staying.is_empty() {
+                self.wake_sharers(cluster, &placement);
+            }
+        }
+        let left = self.pull.ending(cluster, of, what);
         if left.is_empty() {
             return self.let_go(binding).await;
         }
-        let left: Vec<String> = left.into_iter().collect();
+        let left: Vec<String> = left.iter().map(|work| work.name_any()).collect();
         let wait = self.waits_for_agent(cluster, &left);
         self.removing(binding, wait).await
     }

@@ -17,6 +17,7 @@ use windlass_plan::placement::protection::{holds, is_protected};
 use windlass_plan::removal;
 use windlass_plan::removal::{Fate, Unproven};
 
+use super::demand::Occasion;
 use super::{Delivery, parent};
 use crate::members::migrate::Mode;
 use crate::worker::Next;
@@ -139,8 +140,10 @@ impl Delivery {
             Err(error) => return Ok(Removal::Failed(error).into()),
         };
         let uid = live.and_then(ResourceExt::uid);
+        let occasion = Occasion::Removal(removal::cause(mode, live, binding));
+        let demand = self.demand(Arc::new(binding.clone()), occasion);
         Ok(member
-            .remove_step(&work, &parent.placement, uid.as_deref(), mode)
+            .remove_among(&work, uid.as_deref(), mode, &*demand)
             .await)
     }
 

@@ -32,6 +32,7 @@ use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_cluster::events::{Severity, reference_to};
 use windlass_cluster::{Change, Events, KindOf, NewEvent, clock};
 use windlass_plan::owner::placement_of;
+use windlass_render::deletion::Permit;
 use windlass_rollout::{Outcome, Verdict};
 use windlass_status::addon_transitions::{of_addon, of_repository};
 use windlass_status::digest::Digest;
@@ -241,6 +242,31 @@ impl Observer {
             index: Digest::of_bytes(note.as_bytes()).to_string(),
         };
         self.record_event(binding, transition);
+    }
+
+    /// The hub has deleted an object on a cluster. A claim gets an event, on its placement if that still exists.
+    pub(crate) fn deleted(
+        &self,
+        placement: Option<&Placement>,
+        binding: &Binding,
+        permit: &Permit,
+    ) {
+        let (id, cluster) = (permit.id(), &binding.spec.target_cluster);
+        if id.kind != "PersistentVolumeClaim" {
+            return;
+        }
+        let transition = Transition {
+            is_warning: false,
+            reason: "ClaimDeleted".to_owned(),
+            action: "Delete",
+            note: format!("Deleted {id} on cluster {cluster}: {}", permit.cause()),
+            cluster: Some(cluster.clone()),
+            index: format!("{id}/{}", permit.uid().unwrap_or_default()),
+        };
+        match placement {
+            Some(placement) => self.record_event(placement, transition),
+            None => self.record_event(binding, transition),
+        }
     }
 
     /// An override changes nothing on any cluster.

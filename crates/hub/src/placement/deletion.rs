@@ -4,6 +4,7 @@
 //! | why it is deleted | what happens to the placed objects |
 //! |---|---|
 //! | somebody deleted it | deleteStrategy decides |
+//! | somebody deleted it with `--cascade=orphan` | they stay, as with Abandon |
 //! | somebody deleted it, and it is protected ([`crate::placement::protection`]) | they stay, and the placement waits |
 //! | its CustomResourceDefinition is being deleted: the API server then deletes all placements, but nobody asked to remove the apps | they stay, with the bindings ([`super::missing`]); the placement is released |
 //! | it belongs to an Addon that does not exist, and the hub has no record that somebody deleted the Addon (`addons::end`) | they stay in the same way |
@@ -12,12 +13,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube::ResourceExt;
+use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
-use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
+use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::placement::waiting::waiting;
@@ -27,6 +28,7 @@ use windlass_status::transitions::{DELETION_PROTECTED, Transition};
 
 use super::actor::Actor;
 use crate::caches::BY_PLACEMENT;
+use crate::caches::scoped::api_in;
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::observe::actors::kept;
 use crate::worker::Next;
@@ -109,9 +111,37 @@ impl Actor {
             return Ok(changed);
         }
         removal::confirm(&mut changed);
+        if self.is_orphaning(placement).await? {
+            let note = (
+                labels::DELETE_STRATEGY.to_owned(),
+                labels::ABANDON.to_owned(),
+            );
+            changed.annotations_mut().extend([note]);
+        }
         let live = self.writer.replace(&changed).await?;
         self.world.placements.observe(live.clone());
         Ok(live)
+    }
+
+    /// Whether somebody deleted the placement with `--cascade=orphan`. The garbage collector removes the finalizer that
+    /// shows this within moments, even if the hub is down. Before that, it removes the owner of the policy snapshots.
+    async fn is_orphaning(&self, placement: &Placement) -> Result<bool, ApiError> {
+        if finalizers::has(placement, removal::ORPHAN) {
+            return Ok(true);
+        }
+        let key = ObjectKey::of(placement);
+        let policies = self.world.policies.under(BY_PLACEMENT, &key);
+        let latest = policies
+            .iter()
+            .map(|policy| policy.name_any())
+            .max_by_key(|name| names::snapshot_index(&key.name, name));
+        let Some(latest) = latest else {
+            return Ok(false);
+        };
+        // Its watch may be behind that of the placement.
+        let api: Api<PolicySnapshot> = api_in(self.writer.client().clone(), &key.namespace);
+        let live = api.get_opt(&latest).await.map_err(ApiError::from_kube)?;
+        Ok(live.is_some_and(|policy| policy.owner_references().is_empty()))
     }
 
     /// Removes the hub's and KubeFleet's finalizers.

@@ -149,7 +149,7 @@ impl Actor {
         let Some(noted) = self.write_verdict(eviction, verdict).await? else {
             return Ok(());
         };
-        let marked = self.given_up(binding).await?;
+        let marked = self.given_up(binding, Some(eviction.name_any())).await?;
         self.writer.delete_unchanged(&marked).await?;
         self.see_deletion(&marked).await;
         let executed = Verdict {

@@ -72,6 +72,7 @@ impl Actor {
     }
 
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+        self.world.decisions.begin(key);
         // A run that can't be released does not stop the reconcile.
         if let Err(error) = self.release_runs(key).await {
             tracing::warn!(
@@ -85,11 +86,13 @@ impl Actor {
         let bindings = self.world.bindings_of(key).len();
         self.world.queues.rate_limit.begins(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
+            self.world.decisions.forget(key);
             let next = self.remove(key, &placement).await;
             let evicted = self.evict_deleted(&placement).await;
             return Ok(next?.sooner(evicted?));
         }
-        let placement = self.ensure_finalizer(placement).await?;
+        let held = self.ensure_finalizer(Arc::clone(&placement)).await;
+        let placement = held.inspect_err(|_| self.publish_failure(&placement))?;
         if let Some(mut memory) = self.memory.get_mut(key) {
             memory.reported.clear();
         }
@@ -231,6 +234,7 @@ impl Actor {
             state.fail("some bindings could not be written", error);
             plan = self.plan(&mut state).await;
         }
+        self.publish(&state, &plan);
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;
         if let (Ok(_), Some(status)) = (&reported, &plan.status) {

@@ -2,9 +2,9 @@
 
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
-use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::placement::bindings::BindingPlan;
 use windlass_plan::placement::policy::PolicyPlan;
@@ -115,7 +115,7 @@ impl Actor {
                 .bindings
                 .observe(self.writer.replace(binding).await?),
             Write::Delete(binding) => {
-                let marked = self.given_up(binding).await?;
+                let marked = self.given_up(binding, None).await?;
                 self.writer.delete(&marked).await?;
                 self.see_deletion(&marked).await;
             }
@@ -124,8 +124,12 @@ impl Actor {
     }
 
     /// The binding with the mark that its objects are removed together with it. A binding of a cluster that leaves or
-    /// no longer exists needs no mark.
-    pub(super) async fn given_up(&self, binding: &Binding) -> Result<Binding, ApiError> {
+    /// no longer exists needs no mark. `eviction`: the name of the one that deletes the binding.
+    pub(super) async fn given_up(
+        &self,
+        binding: &Binding,
+        eviction: Option<String>,
+    ) -> Result<Binding, ApiError> {
         let key = ObjectKey::cluster(&binding.spec.target_cluster);
         let stays = |cluster: &MemberCluster| cluster.metadata.deletion_timestamp.is_none();
         let mut marked = binding.clone();
@@ -138,7 +142,12 @@ impl Actor {
             return Ok(marked);
         }
         removal::give_up(&mut marked);
-        if marked.spec == binding.spec {
+        if let Some(name) = eviction {
+            marked
+                .annotations_mut()
+                .insert(labels::EVICTED.to_owned(), name);
+        }
+        if marked.spec == binding.spec && marked.metadata == binding.metadata {
             return Ok(marked);
         }
         let live = self.writer.replace(&marked).await?;

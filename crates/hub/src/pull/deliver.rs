@@ -1,6 +1,6 @@
 //! Writes Works, and reads their reports.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,12 +9,17 @@ use dashmap::DashMap;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
-use windlass_api::pull::Work;
+use windlass_api::pull::{Work, WorkloadTemplate};
+use windlass_api::raw::RawObject;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::meta::{WorkMeta, is_current};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
+use windlass_plan::works::retain::{Carried, is_reported};
+use windlass_render::deletion::Permit;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::defaults::EffectiveApply;
 
 use super::abandon::abandon;
 use crate::caches::works::PullCaches;
@@ -48,6 +53,12 @@ pub enum Removing {
     WorkOnly,
 }
 
+/// Desired Works that keep every object of the existing ones, except those with a permit.
+pub(crate) struct Vetted {
+    pub desired: DesiredWorks,
+    pub permits: Vec<Permit>,
+}
+
 /// The state of a delivery.
 #[derive(Debug)]
 pub enum Delivered {
@@ -77,7 +88,36 @@ impl Pull {
     ///
     /// # Errors
     /// Errors of the hub's API server.
+    #[deprecated(
+        note = "this deletes dropped objects without asking other placements; run a hub instead"
+    )]
     pub async fn deliver(
+        &self,
+        key: &ObjectKey,
+        cluster: &str,
+        desired: &DesiredWorks,
+        report_diff: bool,
+    ) -> Result<Delivered, ApiError> {
+        self.write(key, cluster, desired, report_diff).await
+    }
+
+    /// Writes what is missing, and returns the state. `key`: of the binding.
+    pub(crate) async fn deliver_vetted(
+        &self,
+        key: &ObjectKey,
+        cluster: &str,
+        vetted: &Vetted,
+    ) -> Result<Delivered, ApiError> {
+        self.write(
+            key,
+            cluster,
+            &vetted.desired,
+            only_compares(&vetted.desired),
+        )
+        .await
+    }
+
+    async fn write(
         &self,
         key: &ObjectKey,
         cluster: &str,
@@ -226,6 +266,7 @@ impl Pull {
     ///
     /// # Errors
     /// Errors of the hub's API server.
+    #[deprecated(note = "this deletes objects without asking other placements; run a hub instead")]
     pub async fn remove(
         &self,
         key: &ObjectKey,
@@ -234,14 +275,7 @@ impl Pull {
         what: Removing,
     ) -> Result<BTreeSet<String>, ApiError> {
         self.written.remove(key);
-        let stays = |work: &WorkMeta| {
-            let of = work.mark(windlass_api::labels::PLACEMENT_UID).zip(uid);
-            what == Removing::Content
-                && work.metadata.deletion_timestamp.is_none()
-                && of.is_some_and(|(of, uid)| of != uid)
-        };
-        let mut works = self.caches.works_of(cluster, placement);
-        works.retain(|work| !stays(work));
+        let works = self.ending(cluster, (placement, uid), what);
         for work in works {
             match what {
                 Removing::Content if work.metadata.deletion_timestamp.is_none() => {
@@ -251,9 +285,131 @@ impl Pull {
                 Removing::WorkOnly => abandon(&self.writer, &self.caches, &work).await?,
             }
         }
-        let left = self.caches.works_of(cluster, placement);
-        let left = left.iter().filter(|work| !stays(work));
-        Ok(left.map(|work| work.name_any()).collect())
+        let left = self.ending(cluster, (placement, uid), what);
+        Ok(left.iter().map(|work| work.name_any()).collect())
+    }
+
+    /// The Works that a removal concerns. If their objects are removed, too, it omits those that were written for
+    /// another placement of the same name, if the UID is known.
+    pub(crate) fn ending(
+        &self,
+        cluster: &str,
+        (placement, uid): (&ObjectKey, Option<&str>),
+        what: Removing,
+    ) -> Vec<Arc<WorkMeta>> {
+        let stays = |work: &WorkMeta| {
+            let of = work.mark(windlass_api::labels::PLACEMENT_UID).zip(uid);
+            what == Removing::Content
+                && work.metadata.deletion_timestamp.is_none()
+                && of.is_some_and(|(of, uid)| of != uid)
+        };
+        let mut works = self.caches.works_of(cluster, placement);
+        works.retain(|work| !stays(work));
+        works
+    }
+
+    /// The binding is being deleted.
+    pub(crate) fn forget(&self, binding: &ObjectKey) {
+        self.written.remove(binding);
+    }
+
+    /// Reads the manifests of Works. Those that are being deleted, or are gone, are omitted.
+    pub(crate) async fn carried(&self, works: &[Arc<WorkMeta>]) -> Result<Vec<Carried>, ApiError> {
+        let mut all = Vec::new();
+        for work in works
+            .iter()
+            .filter(|work| work.metadata.deletion_timestamp.is_none())
+        {
+            match self
+                .writer
+                .get::<Work>(work.namespace().as_deref(), &work.name_any())
+                .await?
+            {
+                Some(live) if live.metadata.deletion_timestamp.is_none() => {
+                    all.push(Carried::of(live));
+                }
+                Some(live) => self.caches.works.observe(live.into()),
+                None => self.caches.works.observe_deleted(work),
+            }
+        }
+        Ok(all)
+    }
+
+    /// Takes the next step of ending Works. Only the objects with a permit are deleted. `staying` has the last form of
+    /// the others.
+    pub(crate) async fn end(
+        &self,
+        carried: &[Carried],
+        staying: &[Arc<Manifest>],
+        permits: &[Permit],
+    ) -> Result<(), ApiError> {
+        let permitted: HashSet<&ManifestId> = permits.iter().map(Permit::id).collect();
+        let last = |manifest: &Arc<Manifest>| {
+            Arc::clone(
+                staying
+                    .iter()
+                    .find(|last| last.id == manifest.id)
+                    .unwrap_or(manifest),
+            )
+        };
+        let mut empty = Vec::new();
+        for Carried {
+            work, manifests, ..
+        } in carried
+        {
+            let left = manifests
+                .iter()
+                .filter(|manifest| manifest.problem.is_none() && !permitted.contains(&manifest.id));
+            let left: Vec<Arc<Manifest>> = left.map(last).collect();
+            if left.is_empty() {
+                empty.push(work);
+            } else if !left
+                .iter()
+                .map(|m| m.digest)
+                .eq(manifests.iter().map(|m| m.digest))
+            {
+                self.shrink(work, &left).await?;
+            } else if is_reported(work) {
+                abandon(&self.writer, &self.caches, work).await?;
+            }
+        }
+        // These come last: their objects may be the reason why others stay, which the shrunk Works now record.
+        for work in empty {
+            self.delete(work).await?;
+        }
+        Ok(())
+    }
+
+    async fn shrink(&self, work: &WorkMeta, left: &[Arc<Manifest>]) -> Result<(), ApiError> {
+        let live = self
+            .writer
+            .get::<Work>(work.namespace().as_deref(), &work.name_any())
+            .await?;
+        let is_same = |live: &Work| {
+            (&live.metadata.uid, live.metadata.generation)
+                == (&work.metadata.uid, work.metadata.generation)
+        };
+        let mut live = live
+            .filter(is_same)
+            .ok_or_else(|| ApiError::Conflict(format!("Work {} has changed", work.name_any())))?;
+        let manifests = Some(
+            left.iter()
+                .map(|manifest| RawObject(manifest.object.clone()))
+                .collect(),
+        );
+        live.spec.workload = Some(WorkloadTemplate { manifests });
+        self.caches
+            .works
+            .observe(self.writer.replace(&live).await?.into());
+        Ok(())
+    }
+
+    /// Deletes Works without their objects.
+    pub(crate) async fn abandon_all(&self, works: &[Arc<WorkMeta>]) -> Result<(), ApiError> {
+        for work in works {
+            abandon(&self.writer, &self.caches, work).await?;
+        }
+        Ok(())
     }
 
     /// The content of the members' namespaces.
@@ -261,6 +417,11 @@ impl Pull {
     pub fn caches(&self) -> &PullCaches {
         &self.caches
     }
+}
+
+/// Whether the agent only compares the objects.
+pub(crate) fn only_compares(desired: &DesiredWorks) -> bool {
+    EffectiveApply::of(desired.strategy.as_ref()).reports_diff()
 }
 
 fn meta_of(work: &Work) -> WorkMeta {

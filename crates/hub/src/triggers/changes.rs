@@ -9,9 +9,10 @@ use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::protection::is_protected;
+use windlass_plan::placement::protection::{is_protected, level};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::report_back;
+use windlass_render::deletion::Protection;
 
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::ScopedCache;
@@ -36,7 +37,10 @@ pub(super) fn bindings_concerned(
     // Delivery depends on these parts of a placement: whether to report statuses back, protection, and the timeout.
     let is_freed = new.metadata.deletion_timestamp.is_some()
         && (is_protected(old) != is_protected(new) || is_confirmed(old) != is_confirmed(new));
+    // Full protection holds objects that no version places any more.
+    let protects_all = |placement| level(placement) == Protection::All;
     if is_freed
+        || protects_all(old) != protects_all(new)
         || report_back::mode_of(old) != report_back::mode_of(new)
         || ignored(old) != ignored(new)
     {

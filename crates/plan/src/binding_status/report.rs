@@ -170,6 +170,11 @@ impl Report<'_> {
         differences::add(&mut reading, found, self.binding.status.as_ref(), self.now);
         reading.fit(omitted);
         self.reading(reading, &[]);
+        self.leftovers(stuck);
+    }
+
+    /// Objects that are no longer placed but stay on the cluster, with the reason.
+    pub fn leftovers(&mut self, stuck: &[(ManifestId, String)]) {
         let stuck = lists::leftovers(stuck);
         self.status.leftover_placements = (!stuck.is_empty()).then_some(stuck);
     }

@@ -253,23 +253,59 @@ fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
         .iter()
         .map(|live| existing(inputs, &decisions, live))
         .collect();
-    // An old binding of the same cluster must be gone first, because it may remove what the new one places.
-    let taken: BTreeSet<&str> = inputs
-        .picture
-        .bindings
-        .iter()
-        .map(|b| b.spec.target_cluster.as_str())
-        .collect();
+    drop_duplicates(&mut all);
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
+    let mut ending: BTreeMap<&str, Vec<&Binding>> = BTreeMap::new();
+    for binding in &inputs.picture.bindings {
+        let cluster = binding.spec.target_cluster.as_str();
+        if binding.metadata.deletion_timestamp.is_some()
+            && binding.spec.state == BindingState::Unscheduled
+        {
+            // Its removal stops when the cluster has another binding, which takes over what is still there.
+            ending.entry(cluster).or_default().push(binding);
+        } else {
+            taken.insert(cluster);
+        }
+    }
     for (cluster, decision) in decisions {
         if !taken.contains(cluster) {
+            let ending = ending.remove(cluster).unwrap_or_default();
             all.push(Wanted {
                 live: None,
-                next: new_binding(inputs, decision),
+                next: new_binding(inputs, decision, &ending),
                 gone: false,
             });
         }
     }
     all
+}
+
+/// Keeps one binding per cluster. If the answer to a create is lost while the cluster's last binding disappears, the
+/// next attempt uses another name. The objects stay with the other binding.
+fn drop_duplicates(all: &mut [Wanted]) {
+    let mut first: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut duplicates = Vec::new();
+    let rank = |at: usize| {
+        (
+            all[at].next.spec.resource_snapshot_name.is_empty(),
+            all[at].next.creation_timestamp(),
+        )
+    };
+    for (at, binding) in all.iter().enumerate() {
+        if binding.next.metadata.deletion_timestamp.is_none() {
+            let kept = first.entry(&binding.next.spec.target_cluster).or_insert(at);
+            if *kept != at {
+                duplicates.push(if rank(at) < rank(*kept) {
+                    std::mem::replace(kept, at)
+                } else {
+                    at
+                });
+            }
+        }
+    }
+    for at in duplicates {
+        all[at].gone = true;
+    }
 }
 
 fn existing(
@@ -310,14 +346,25 @@ fn keep(inputs: &Inputs<'_>, next: &mut Binding, decision: &ClusterDecision) {
             BindingState::Bound
         };
         next.annotations_mut()
-            .remove(labels::PREVIOUS_BINDING_STATE);
+            .retain(|key, _| key != labels::PREVIOUS_BINDING_STATE && key != labels::EVICTED);
     }
 }
 
-fn new_binding(inputs: &Inputs<'_>, decision: &ClusterDecision) -> Binding {
+/// The first name for a cluster that none of its `ending` bindings has.
+fn free_name(key: &ObjectKey, cluster: &str, ending: &[&Binding]) -> String {
+    let mut seed = format!("{key}/{cluster}");
+    loop {
+        seed = Digest::of_bytes(seed.as_bytes()).to_string();
+        let name = names::binding(&key.name, cluster, &seed[..8]);
+        if ending.iter().all(|binding| binding.name_any() != name) {
+            return name;
+        }
+    }
+}
+
+fn new_binding(inputs: &Inputs<'_>, decision: &ClusterDecision, ending: &[&Binding]) -> Binding {
     let cluster = &decision.cluster_name;
-    let unique = Digest::of_bytes(format!("{}/{cluster}", inputs.key).as_bytes()).to_string();
-    let name = names::binding(&inputs.key.name, cluster, &unique[..8]);
+    let name = free_name(&inputs.key, cluster, ending);
     let mut binding = Binding::new(
         &name,
         BindingSpec {

@@ -12,7 +12,9 @@ use windlass_aggregator::Scheduling;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_rollout::EvictionPlan;
-use windlass_scheduler::{ClusterView, ExistingBinding, Schedule, SchedulingView, schedule};
+use windlass_scheduler::{
+    ClusterView, ExistingBinding, Schedule, SchedulingView, may_become_eligible, schedule,
+};
 
 use super::bindings::{BindingPlan, Desired};
 use super::picture::{Picture, Writes};
@@ -161,20 +163,26 @@ fn content(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
     (Some(plan), latest)
 }
 
+fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
+    picture.clusters.iter().map(|cluster| {
+        let mut cluster = ClusterView::of(cluster);
+        let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
+        cluster.membership.last_heartbeat = cluster.membership.last_heartbeat.max(last_heartbeat);
+        cluster
+    })
+}
+
+/// The clusters that the scheduler passes over because of a temporary problem. The placement may select them later.
+#[must_use]
+pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
+    let paused = clusters(picture).filter(|cluster| may_become_eligible(cluster, picture.now));
+    paused.map(|cluster| cluster.name.to_owned()).collect()
+}
+
 /// Selects the clusters. `policy_snapshot` is the name of the latest one.
 #[must_use]
 pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
-    let clusters: Vec<ClusterView<'_>> = picture
-        .clusters
-        .iter()
-        .map(|cluster| {
-            let mut cluster = ClusterView::of(cluster);
-            let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
-            cluster.membership.last_heartbeat =
-                cluster.membership.last_heartbeat.max(last_heartbeat);
-            cluster
-        })
-        .collect();
+    let clusters: Vec<ClusterView<'_>> = clusters(picture).collect();
     // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
     // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
     // to.

@@ -17,6 +17,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
+use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::selection::order;
@@ -31,6 +32,20 @@ const NAMED: usize = 5;
 pub fn is_protected(placement: &Placement) -> bool {
     let value = placement.annotations().get(labels::DELETION_PROTECTION);
     value.is_some_and(|value| value != "false")
+}
+
+/// How much the annotation protects.
+#[must_use]
+pub fn level(placement: &Placement) -> Protection {
+    match placement
+        .annotations()
+        .get(labels::DELETION_PROTECTION)
+        .map(String::as_str)
+    {
+        Some("all") => Protection::All,
+        None | Some("false") => Protection::Off,
+        Some(_) => Protection::On,
+    }
 }
 
 /// Whether nothing may be removed from a cluster, because the placement is being deleted and is protected. The

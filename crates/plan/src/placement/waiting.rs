@@ -23,7 +23,7 @@ const REMOVING: &str = "removing";
 /// Why the deletion of a protected placement does not continue.
 fn held(bindings: &[Arc<Binding>]) -> String {
     format!(
-        "Protected: the placed resources stay on {} cluster(s). To delete them there, remove the annotation {}. To \
+        "Protected: the placed resources stay on {} cluster(s). To delete them there, with their data, remove the annotation {}. To \
          keep them running without a placement, first set spec.strategy.deleteStrategy.propagationPolicy to Abandon",
         bindings.len(),
         labels::DELETION_PROTECTION
@@ -61,7 +61,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
     } else {
         String::new()
     };
-    let what = if removal::wants_abandon(placement.spec.strategy.as_ref()) {
+    let what = if removal::abandons(placement) {
         "release"
     } else {
         "remove"

@@ -28,7 +28,7 @@ pub struct WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 8] = [
+const READ: [&str; 10] = [
     labels::PARENT_BINDING,
     labels::PARENT_PLACEMENT,
     labels::PARENT_NAMESPACE,
@@ -37,6 +37,8 @@ const READ: [&str; 8] = [
     labels::ENVELOPE_NAMESPACE,
     labels::WRITTEN,
     labels::PLACEMENT_UID,
+    labels::WORK_OBJECTS,
+    labels::WORK_NAMESPACES,
 ];
 /// Labels and annotations that only others read. The hub sets them with every write.
 const UNREAD: [&str; 4] = [

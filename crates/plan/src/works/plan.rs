@@ -315,7 +315,11 @@ pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
     metadata
         .annotations
         .get_or_insert_default()
-        .extend(annotations_of(desired, written(generation, item.digest)));
+        .extend(annotations_of(
+            desired,
+            group,
+            written(generation, item.digest),
+        ));
     let manifests = group
         .manifests
         .iter()
@@ -366,7 +370,23 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
         .collect_map()
 }
 
-fn annotations_of(desired: &DesiredWorks, written: String) -> BTreeMap<String, String> {
+/// The value of [`labels::WORK_OBJECTS`].
+pub(super) fn objects_of(group: &Group) -> String {
+    let ids = group.manifests.iter().map(|manifest| &manifest.id);
+    let ids: Vec<_> = ids
+        .map(|id| (&id.group, &id.kind, &id.namespace, &id.name))
+        .collect();
+    short_hash(&json!(ids))
+}
+
+fn annotations_of(
+    desired: &DesiredWorks,
+    group: &Group,
+    written: String,
+) -> BTreeMap<String, String> {
+    let ids = group.manifests.iter().map(|manifest| &manifest.id);
+    let namespaces = ids.filter(|id| id.kind == "Namespace" && id.group.is_empty());
+    let namespaces: Vec<&str> = namespaces.map(|id| id.name.as_str()).collect();
     [
         (labels::PARENT_SNAPSHOT_NAME, desired.snapshot.clone()),
         (
@@ -378,6 +398,8 @@ fn annotations_of(desired: &DesiredWorks, written: String) -> BTreeMap<String, S
             desired.overrides_hash.clone(),
         ),
         (labels::WRITTEN, written),
+        (labels::WORK_OBJECTS, objects_of(group)),
+        (labels::WORK_NAMESPACES, namespaces.join(",")),
         (labels::PLACEMENT_UID, desired.placement_uid.clone()),
     ]
     .into_iter()

@@ -1,0 +1,143 @@
+//! The last decision of each placement, and whether it is current. Before the hub deletes an object on a cluster, it
+//! waits until the placements that may want the object have seen everything that has happened so far.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use dashmap::DashMap;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::Queue;
+use windlass_cluster::clock::{self, Instant};
+use windlass_plan::catalog::Catalog;
+use windlass_plan::demand::Selected;
+use windlass_plan::selection::outcome::Selection;
+
+/// Orders events in this process. Times can't: two of them may be equal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Tick(u64);
+
+/// The result of a reconcile, as far as deletions depend on it.
+pub(crate) struct Decision {
+    /// UID and generation of the placement.
+    pub of: (Option<String>, Option<i64>),
+    pub selected: Selected,
+    /// What it selects, if that is known.
+    pub selection: Option<Arc<Selection>>,
+    /// The objects of the selection, once somebody has needed them.
+    pub catalog: Arc<OnceLock<Arc<Catalog>>>,
+    /// Nothing was decided for this generation yet.
+    pub is_new: bool,
+    /// Clusters that it may still select: they are not eligible now, or their bindings could not be written.
+    pub later: BTreeSet<String>,
+    /// Names of the bindings that the rollout holds back.
+    pub held: BTreeSet<String>,
+}
+
+#[derive(Default)]
+struct Slot {
+    state: Mutex<State>,
+    changed: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    /// When the reconcile began that has not decided yet.
+    running: Option<Tick>,
+    /// The last decision, and when its reconcile began.
+    last: Option<(Tick, Arc<Decision>)>,
+}
+
+/// See the module. Clones share everything.
+#[derive(Clone, Default)]
+pub(crate) struct Decisions {
+    slots: Arc<DashMap<ObjectKey, Arc<Slot>>>,
+    ticks: Arc<AtomicU64>,
+}
+
+impl Decisions {
+    pub fn tick(&self) -> Tick {
+        Tick(self.ticks.fetch_add(1, Ordering::Relaxed) + 1)
+    }
+
+    /// A reconcile begins.
+    pub fn begin(&self, placement: &ObjectKey) {
+        self.slot(placement).state.lock().running = Some(self.tick());
+    }
+
+    /// The reconcile has written its bindings, or has failed to.
+    pub fn decide(&self, placement: &ObjectKey, mut decision: Decision) {
+        let slot = self.slot(placement);
+        let mut state = slot.state.lock();
+        let hash =
+            |decision: &Decision| decision.selection.as_ref().map(|selection| selection.hash);
+        if let Some((_, last)) = state
+            .last
+            .as_ref()
+            .filter(|(_, last)| hash(last) == hash(&decision))
+        {
+            decision.catalog = Arc::clone(&last.catalog);
+        }
+        state.last = Some((state.running.take().unwrap_or_default(), Arc::new(decision)));
+        slot.changed.notify_waiters();
+    }
+
+    /// The placement is deleted.
+    pub fn forget(&self, placement: &ObjectKey) {
+        if let Some((_, slot)) = self.slots.remove(placement) {
+            slot.changed.notify_waiters();
+        }
+    }
+
+    /// The last decision, however old it is.
+    pub fn last(&self, placement: &ObjectKey) -> Option<Arc<Decision>> {
+        let slot = self.slots.get(placement)?;
+        let state = slot.state.lock();
+        state
+            .last
+            .as_ref()
+            .map(|(_, decision)| Arc::clone(decision))
+    }
+
+    /// Waits for a decision that takes everything before `asked` into account; none if there is none by the deadline,
+    /// or if `is_there` reports that the placement is deleted.
+    pub async fn current(
+        &self,
+        placement: &Placement,
+        queue: &Queue<ObjectKey>,
+        (asked, deadline): (Tick, Instant),
+        is_there: impl Fn() -> bool,
+    ) -> Option<Arc<Decision>> {
+        let (key, metadata) = (ObjectKey::of(placement), &placement.metadata);
+        while is_there() {
+            let slot = self.slot(&key);
+            let changed = slot.changed.notified();
+            // The queue comes first, because a key moves from there to a reconcile.
+            let is_due = queue.is_due(&key);
+            let current = {
+                let state = slot.state.lock();
+                state.last.clone().filter(|(began, decision)| {
+                    decision.of.0 == metadata.uid
+                        && decision.of.1 >= metadata.generation
+                        && (*began > asked || !is_due && state.running.is_none())
+                })
+            };
+            if let Some((_, decision)) = current {
+                return Some(decision);
+            }
+            tokio::select! {
+                biased;
+                () = changed => {}
+                () = clock::sleep_until(deadline) => break,
+            }
+        }
+        None
+    }
+
+    fn slot(&self, placement: &ObjectKey) -> Arc<Slot> {
+        Arc::clone(&self.slots.entry(placement.clone()).or_default())
+    }
+}

@@ -1,0 +1,198 @@
+//! What all placements want on one cluster, for the decision about a deletion ([`windlass_render::deletion`]).
+//!
+//! A user who renames a placement applies the new one and deletes the old one at once. So the caches are not enough:
+//!
+//! 1. Once per change of the asking placement, the hub checks that it has seen all placements that the API server has.
+//! 2. It waits until each placement whose selectors can match the object has decided ([`crate::decisions`]).
+//! 3. It compares the object with that placement's selection and binding ([`windlass_plan::demand::Stake`]).
+//!
+//! Whatever fails on the way counts as "undecided", and the object stays for now.
+
+mod stakes;
+mod watched;
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Binding;
+use windlass_cluster::ApiError;
+use windlass_member::demand::{Assessment, Demand};
+use windlass_plan::content::Content;
+use windlass_plan::placement::protection::level;
+use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::parent::Parent;
+
+pub(super) use self::watched::Watched;
+use super::{Delivery, parent};
+
+/// Why a binding no longer places objects.
+pub(super) enum Occasion {
+    /// It delivers this content.
+    Version(Arc<Content>),
+    /// It is being deleted.
+    Removal(Cause),
+}
+
+/// See the module.
+pub(super) struct FleetDemand {
+    delivery: Delivery,
+    binding: Arc<Binding>,
+    placement: ObjectKey,
+    occasion: Occasion,
+}
+
+impl Delivery {
+    /// The demand on the cluster of a binding.
+    pub(super) fn demand(&self, binding: Arc<Binding>, occasion: Occasion) -> Arc<dyn Demand> {
+        Arc::new(FleetDemand {
+            delivery: self.clone(),
+            placement: parent(&binding),
+            binding,
+            occasion,
+        })
+    }
+}
+
+impl FleetDemand {
+    fn cluster(&self) -> &str {
+        &self.binding.spec.target_cluster
+    }
+
+    /// The binding of a placement for this cluster that is not being deleted.
+    fn binding_of(&self, placement: &ObjectKey) -> Option<Arc<Binding>> {
+        let mut all = self
+            .delivery
+            .world
+            .bindings_to(placement, self.cluster())
+            .into_iter();
+        all.find(|binding| binding.metadata.deletion_timestamp.is_none())
+    }
+
+    fn cause(&self, id: &ManifestId) -> Cause {
+        match &self.occasion {
+            Occasion::Removal(cause) => *cause,
+            Occasion::Version(content) if find(content, id).is_some() => Cause::Override,
+            Occasion::Version(_) => Cause::Removed,
+        }
+    }
+
+    async fn fill(&self, ids: &[ManifestId], all: &mut [Assessment]) -> Result<(), ApiError> {
+        for (id, assessment) in ids.iter().zip(&mut *all) {
+            assessment.is_kept = self.is_kept(id).await?;
+        }
+        // Every placement leaves a cluster that is purged.
+        if matches!(self.occasion, Occasion::Removal(Cause::Purged)) {
+            return Ok(());
+        }
+        self.delivery.see_all_placements(&self.placement).await?;
+        self.add_wants(ids, all).await
+    }
+
+    /// Whether the last version of an object on the hub has an annotation that keeps it.
+    async fn is_kept(&self, id: &ManifestId) -> Result<bool, ApiError> {
+        let Delivery {
+            world,
+            contents,
+            writer,
+            ..
+        } = &self.delivery;
+        let decision = world.decisions.last(&self.placement);
+        let selected = decision.and_then(|decision| contents.selected(&self.placement, &decision));
+        if let Some(listed) = selected.as_ref().and_then(|catalog| catalog.get(id)) {
+            return Ok(listed.is_kept);
+        }
+        let Some(last) = contents
+            .last_version(&self.placement, id, |_, _| true)
+            .await?
+        else {
+            return Ok(false);
+        };
+        let is_precious = last.listed.holds_data || id.kind == "Secret";
+        if !last.listed.is_kept && is_precious && self.cause(id) == Cause::PlacementDeleted {
+            return world
+                .history
+                .is_kept_on_hub(writer, &self.placement, id)
+                .await;
+        }
+        Ok(last.listed.is_kept)
+    }
+
+    /// A new UID alone is no replacement: a restore or a move gives one to every object.
+    async fn has_other_content(&self, id: &ManifestId, source_uid: &str) -> Option<bool> {
+        let (contents, Occasion::Version(content)) = (&self.delivery.contents, &self.occasion)
+        else {
+            return None;
+        };
+        let former = contents.last_version(&self.placement, id, |_, listed| {
+            listed.source_uid.as_deref() == Some(source_uid)
+        });
+        let former = contents.peek(&former.await.ok()??.snapshot).await.ok()??;
+        let (old, new) = (&find(&former, id)?.object, &find(content, id)?.object);
+        let mut fields = old.as_object()?.keys().chain(new.as_object()?.keys());
+        Some(fields.any(|field| field != "metadata" && old[field] != new[field]))
+    }
+}
+
+fn find<'a>(content: &'a Content, id: &ManifestId) -> Option<&'a Arc<Manifest>> {
+    content
+        .manifests
+        .iter()
+        .find(|manifest| is_same(&manifest.id, id))
+}
+
+/// Whether two identifiers name one object, in any version.
+fn is_same(a: &ManifestId, b: &ManifestId) -> bool {
+    a.name == b.name && a.kind == b.kind && a.namespace == b.namespace && a.group == b.group
+}
+
+impl Demand for FleetDemand {
+    fn placement(&self) -> &ObjectKey {
+        &self.placement
+    }
+
+    fn protection(&self) -> Protection {
+        let placement = self.delivery.world.placements.get(&self.placement);
+        placement.map_or(Protection::Off, |placement| level(&placement))
+    }
+
+    fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
+        async move {
+            let mut all: Vec<Assessment> = ids
+                .iter()
+                .map(|id| Assessment::new(self.cause(id)))
+                .collect();
+            if let Err(error) = self.fill(ids, &mut all).await {
+                tracing::debug!(%error, "can't check what the placements want");
+                for assessment in &mut all {
+                    assessment
+                        .wants
+                        .push(Want::Undecided(self.placement.clone()));
+                }
+            }
+            all
+        }
+        .boxed()
+    }
+
+    fn is_replaced<'a>(&'a self, id: &'a ManifestId, source_uid: &'a str) -> BoxFuture<'a, bool> {
+        self.has_other_content(id, source_uid)
+            .map(Option::unwrap_or_default)
+            .boxed()
+    }
+
+    fn heir(&self, placement: &ObjectKey) -> Option<Parent> {
+        self.binding_of(placement)?;
+        Some(self.delivery.parent_of(self.cluster(), placement.clone()))
+    }
+
+    fn deleted(&self, permit: &Permit) {
+        let world = &self.delivery.world;
+        let placement = world.placements.get(&self.placement);
+        world
+            .observer
+            .deleted(placement.as_deref(), &self.binding, permit);
+    }
+}

@@ -1,0 +1,230 @@
+//! Collects the facts about each placement that may want an object on the cluster.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use kube::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::placement::RolloutStrategyType;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::{ApiError, clock};
+use windlass_member::demand::Assessment;
+use windlass_plan::catalog::Catalog;
+use windlass_plan::demand::{Bound, Picked, Reach, Stake, reach};
+use windlass_plan::owner::named_by;
+use windlass_render::deletion::{Cause, Want};
+use windlass_render::manifest::ManifestId;
+use windlass_status::defaults::{EffectiveApply, rollout_type};
+
+use super::{FleetDemand, Occasion, is_same};
+use crate::caches::addons::name_of;
+use crate::decisions::Decision;
+
+/// How long a delivery waits for decisions. After that it reports whom it waits for, and retries.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a new Addon may take to get its placement.
+const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
+
+impl FleetDemand {
+    /// Adds what each placement wants of the objects.
+    pub(super) async fn add_wants(
+        &self,
+        ids: &[ManifestId],
+        all: &mut [Assessment],
+    ) -> Result<(), ApiError> {
+        let world = &self.delivery.world;
+        let moment = (world.decisions.tick(), clock::monotonic() + PATIENCE);
+        for placement in world.placements.list() {
+            if !self.may_want(&placement, ids) {
+                continue;
+            }
+            let key = ObjectKey::of(&*placement);
+            let is_there = || {
+                world
+                    .placements
+                    .get(&key)
+                    .is_some_and(|live| live.metadata.deletion_timestamp.is_none())
+            };
+            let queue = &world.queues.placements;
+            match world
+                .decisions
+                .current(&placement, queue, moment, is_there)
+                .await
+            {
+                Some(decision) => self.add_stakes((&placement, &decision), ids, all).await?,
+                None if is_there() => add_to_all(all, &Want::Undecided(key)),
+                None => {}
+            }
+        }
+        if let Some(addon) = self.coming_addon() {
+            add_to_all(all, &Want::Undecided(addon));
+        }
+        Ok(())
+    }
+
+    fn may_want(&self, placement: &Placement, ids: &[ManifestId]) -> bool {
+        let is_own = placement.metadata.name.as_ref() == Some(&self.placement.name)
+            && placement.metadata.namespace.as_deref().unwrap_or_default()
+                == self.placement.namespace;
+        let reaches = || ids.iter().any(|id| reach(placement, id) != Reach::No);
+        // The chart of an Addon in a selected Namespace may contain objects of any namespace.
+        let has_charts = || {
+            let selected = placement
+                .status
+                .iter()
+                .flat_map(|status| status.selected_resources.iter().flatten());
+            selected
+                .into_iter()
+                .any(|object| object.kind == "ResourceEnvelope")
+        };
+        let apply = placement
+            .spec
+            .strategy
+            .as_ref()
+            .and_then(|strategy| strategy.apply_strategy.as_ref());
+        placement.metadata.deletion_timestamp.is_none()
+            && (is_own || (reaches() || has_charts()) && !EffectiveApply::of(apply).reports_diff())
+    }
+
+    async fn add_stakes(
+        &self,
+        (placement, decision): (&Placement, &Decision),
+        ids: &[ManifestId],
+        all: &mut [Assessment],
+    ) -> Result<(), ApiError> {
+        let (contents, key) = (&self.delivery.contents, ObjectKey::of(placement));
+        let (binding, is_own) = (self.binding_of(&key), key == self.placement);
+        if is_own && binding.is_some() && matches!(self.occasion, Occasion::Removal(_)) {
+            // The cluster is selected again, and the next binding takes over everything.
+            add_to_all(all, &Want::Wanted(key));
+            return Ok(());
+        }
+        let latest = match contents.selected(&key, decision) {
+            Some(catalog) => catalog,
+            None => {
+                let newest = self
+                    .delivery
+                    .world
+                    .groups_of(&key)
+                    .newest()
+                    .unwrap_or_default();
+                contents.catalog(&key, &newest.name).await?
+            }
+        };
+        let bound = self.bound(&key, binding.as_deref(), ids).await?;
+        let mut is_open = false;
+        for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
+            let mut stake = Stake::default();
+            stake.reach = reach(placement, id);
+            (stake.selected, stake.is_new) = (decision.selected, decision.is_new);
+            stake.is_in_latest = latest.places(id);
+            stake.must_confirm = is_own && assessment.cause != Cause::Evicted;
+            (stake.bound, stake.picked) = (bound, self.picked(binding.as_deref(), decision));
+            if is_own && stake.is_in_latest && bound == Bound::Without {
+                assessment.is_rolled_back = self.is_rolled_back(placement, id, &latest).await?;
+                stake.is_in_latest = !assessment.is_rolled_back;
+            }
+            is_open |= stake.wants().is_none();
+            assessment.wants.extend(match stake.wants() {
+                Some(true) => Some(Want::Wanted(key.clone())),
+                Some(false) => None,
+                None => Some(Want::Undecided(key.clone())),
+            });
+        }
+        if is_open {
+            // Not every placement is reconciled when a cluster becomes eligible.
+            self.delivery.world.queues.placements.add(key);
+        }
+        Ok(())
+    }
+
+    fn picked(&self, binding: Option<&Binding>, decision: &Decision) -> Picked {
+        match binding.filter(|binding| binding.spec.state != BindingState::Unscheduled) {
+            Some(binding) if decision.held.contains(&binding.name_any()) => Picked::Behind,
+            Some(_) => Picked::Yes,
+            None if decision.later.contains(self.cluster()) => Picked::Later,
+            None => Picked::No,
+        }
+    }
+
+    /// What a binding asks for, per object. Overrides are applied only if its version contains one of the objects.
+    async fn bound(
+        &self,
+        placement: &ObjectKey,
+        binding: Option<&Binding>,
+        ids: &[ManifestId],
+    ) -> Result<Vec<Bound>, ApiError> {
+        let Some(binding) = binding else {
+            return Ok(vec![Bound::Without; ids.len()]);
+        };
+        let (contents, snapshot) = (
+            &self.delivery.contents,
+            &binding.spec.resource_snapshot_name,
+        );
+        let catalog = contents.catalog(placement, snapshot).await?;
+        let mut rendered = None;
+        if !named_by(&binding.spec).is_empty() && ids.iter().any(|id| catalog.places(id)) {
+            let content = contents
+                .get(&ObjectKey::namespaced(&placement.namespace, snapshot))
+                .await?;
+            rendered = content
+                .and_then(|content| self.delivery.overridden(binding, &content).manifests.ok());
+        }
+        let bound = |id: &ManifestId| match &rendered {
+            _ if !catalog.places(id) => Bound::Without,
+            Some(all) if !all.iter().any(|manifest| is_same(&manifest.id, id)) => Bound::LeftOut,
+            _ => Bound::With,
+        };
+        Ok(ids.iter().map(bound).collect())
+    }
+
+    /// Whether an update run has asked for a version from before an object existed. Then the object is removed although
+    /// the latest version contains it, unless it holds data.
+    async fn is_rolled_back(
+        &self,
+        placement: &Placement,
+        id: &ManifestId,
+        latest: &Arc<Catalog>,
+    ) -> Result<bool, ApiError> {
+        let is_external =
+            rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
+        let holds_data = latest.get(id).is_some_and(|listed| listed.holds_data);
+        let (Occasion::Version(content), true) = (&self.occasion, is_external && !holds_data)
+        else {
+            return Ok(false);
+        };
+        let earlier = self
+            .delivery
+            .contents
+            .last_version(&self.placement, id, |index, _| index < content.index);
+        Ok(earlier.await?.is_none())
+    }
+
+    /// The future placement of a new Addon in the namespace of the asking one. It may be the same chart under a new name.
+    fn coming_addon(&self) -> Option<ObjectKey> {
+        let world = &self.delivery.world;
+        let own = world.placements.get(&self.placement);
+        let own = own.filter(|own| own.labels().contains_key(labels::ADDON))?;
+        world.addons.addons.list().into_iter().find_map(|addon| {
+            let age = clock::now().duration_since(addon.creation_timestamp()?.0);
+            let namespace = ManifestId {
+                kind: "Namespace".to_owned(),
+                name: addon.spec.namespace.clone(),
+                ..ManifestId::default()
+            };
+            let key = ObjectKey::cluster(name_of(&addon));
+            let is_coming = addon.metadata.deletion_timestamp.is_none()
+                && age < FIRST_RENDER
+                && world.placements.get(&key).is_none();
+            (is_coming && reach(&own, &namespace) == Reach::Direct).then_some(key)
+        })
+    }
+}
+
+fn add_to_all(all: &mut [Assessment], want: &Want) {
+    for assessment in all {
+        assessment.wants.push(want.clone());
+    }
+}

@@ -1,0 +1,92 @@
+//! Checks that the cache of placements is not behind the API server. Each scope has a watch of its own, so the hub may
+//! see the deletion of one placement before the creation of the one that replaces it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use kube::api::ListParams;
+use kube::{Api, ResourceExt};
+use windlass_api::ObjectKey;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_cluster::{ApiError, clock};
+
+use crate::decisions::Tick;
+use crate::delivery::Delivery;
+
+/// Pauses while a watch catches up. Its events usually arrive before the list does.
+const PAUSES: [Duration; 3] = [
+    Duration::ZERO,
+    Duration::from_millis(20),
+    Duration::from_millis(200),
+];
+
+/// When the last successful check began. Clones share it.
+#[derive(Clone, Default)]
+pub(in crate::delivery) struct Watched(Arc<tokio::sync::Mutex<Tick>>);
+
+impl Delivery {
+    /// Checks the cache, unless that was done since the placement last changed.
+    pub(super) async fn see_all_placements(&self, key: &ObjectKey) -> Result<(), ApiError> {
+        let Some(placement) = self.world.placements.get(key) else {
+            return self.compare_placements().await;
+        };
+        let latest = self
+            .world
+            .groups_of(key)
+            .newest()
+            .map(|latest| latest.index);
+        let state = format!(
+            "{:?}",
+            (placement.uid(), placement.metadata.generation, latest)
+        );
+        let mut remembered = self.world.history.lock(key).await;
+        if remembered.checked != state {
+            self.compare_placements().await?;
+            remembered.checked = state;
+        }
+        Ok(())
+    }
+
+    /// One comparison serves all callers that asked before it began.
+    async fn compare_placements(&self) -> Result<(), ApiError> {
+        let asked = self.world.decisions.tick();
+        let mut last = self.watched.0.lock().await;
+        if *last > asked {
+            return Ok(());
+        }
+        let (began, params) = (self.world.decisions.tick(), ListParams::default());
+        let client = self.writer.client();
+        let apis = [Scope::Cluster, Scope::Namespaced]
+            .map(|scope| Api::<Placement>::all_with(client.clone(), &scope));
+        let mut unseen = Vec::new();
+        for list in join_all(apis.iter().map(|api| api.list_metadata(&params))).await {
+            match list.map_err(ApiError::from_kube) {
+                Ok(list) => unseen.extend(list.items.into_iter().map(|item| item.metadata)),
+                // Its CustomResourceDefinition is deleted.
+                Err(ApiError::NotFound(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let (placements, unreadable) = (&self.world.placements, self.world.placements.unreadable());
+        for pause in PAUSES {
+            clock::sleep(pause).await;
+            unseen.retain(|listed| {
+                let (namespace, name) = (listed.namespace.clone(), listed.name.clone());
+                let key =
+                    ObjectKey::namespaced(namespace.unwrap_or_default(), name.unwrap_or_default());
+                let is_seen = placements.get(&key).is_some_and(|seen| {
+                    seen.metadata.uid == listed.uid && seen.metadata.generation >= listed.generation
+                });
+                !is_seen
+                    && listed.deletion_timestamp.is_none()
+                    && unreadable.iter().all(|object| object.key != key)
+            });
+            if unseen.is_empty() {
+                *last = began;
+                return Ok(());
+            }
+        }
+        Err(ApiError::transient("the watch of placements is behind"))
+    }
+}

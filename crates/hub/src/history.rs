@@ -1,0 +1,71 @@
+//! What the stored versions of a placement say about an object. Each snapshot is read at most once for this.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use dashmap::DashMap;
+use kube::ResourceExt;
+use kube::core::{ApiResource, GroupVersionKind};
+use windlass_api::ObjectKey;
+use windlass_cluster::{ApiError, Writer};
+use windlass_plan::catalog::{Catalog, Listed};
+use windlass_render::deletion::keeps;
+use windlass_render::manifest::ManifestId;
+
+/// What is remembered about one placement.
+#[derive(Default)]
+pub(crate) struct Remembered {
+    /// By UID of the snapshot.
+    pub catalogs: HashMap<String, Arc<Catalog>>,
+    /// After its deletion: whether the hub's objects have an annotation that keeps them.
+    kept: HashMap<ManifestId, bool>,
+    /// The state of the placement for which the cache of placements was last checked against the API server.
+    pub checked: String,
+}
+
+/// See the module. Clones share everything.
+#[derive(Clone, Default)]
+pub(crate) struct History(Arc<DashMap<ObjectKey, Arc<tokio::sync::Mutex<Remembered>>>>);
+
+impl History {
+    /// All clusters of a placement need the same at the same time, so the first one reads while the others wait.
+    pub async fn lock(&self, placement: &ObjectKey) -> tokio::sync::OwnedMutexGuard<Remembered> {
+        let remembered = Arc::clone(&self.0.entry(placement.clone()).or_default());
+        remembered.lock_owned().await
+    }
+
+    pub fn forget(&self, placement: &ObjectKey) {
+        self.0.remove(placement);
+    }
+
+    /// Whether the hub's object has an annotation that keeps it. A deleted placement makes no more snapshots, so none
+    /// may contain an annotation that somebody added a moment before.
+    pub async fn is_kept_on_hub(
+        &self,
+        writer: &Writer,
+        placement: &ObjectKey,
+        id: &ManifestId,
+    ) -> Result<bool, ApiError> {
+        let mut remembered = self.lock(placement).await;
+        if let Some(known) = remembered.kept.get(id) {
+            return Ok(*known);
+        }
+        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind));
+        let is_kept = match writer
+            .get_dyn(&kind, id.namespace.as_deref(), &id.name)
+            .await
+        {
+            Ok(Some(object)) => keeps(|key| object.annotations().get(key).map(String::as_str)),
+            Ok(None) | Err(ApiError::Rejected(_)) => false,
+            Err(error) => return Err(error),
+        };
+        remembered.kept.insert(id.clone(), is_kept);
+        Ok(is_kept)
+    }
+}
+
+/// An object in a stored version.
+pub(crate) struct Version {
+    pub snapshot: ObjectKey,
+    pub listed: Listed,
+}

@@ -1,0 +1,66 @@
+//! Publishes the decision of a reconcile for deliveries that are about to delete an object ([`crate::decisions`]).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_plan::demand::Selected;
+use windlass_plan::placement::picture::Writes;
+use windlass_plan::placement::plan::{PlacementPlan, ineligible};
+use windlass_plan::placement::policy::decided_generation;
+use windlass_plan::selection::error::SelectError;
+
+use super::actor::Actor;
+use super::state::State;
+use crate::decisions::Decision;
+
+impl Actor {
+    /// Call this after the bindings are written.
+    pub(super) fn publish(&self, state: &State, plan: &PlacementPlan) {
+        let picture = &state.picture;
+        let selected = match &picture.unselected {
+            None => Selected::Known,
+            Some(SelectError::Pending(_)) => Selected::Pending,
+            Some(SelectError::User(_)) => Selected::Invalid,
+            Some(SelectError::Unwritten(_) | SelectError::Api { .. }) => Selected::Failing,
+        };
+        let mut later = ineligible(picture);
+        if picture.writes != Writes::Expected {
+            let clusters = plan.schedule.selected.iter();
+            later.extend(clusters.map(|decision| decision.cluster_name.clone()));
+        }
+        let selection = state
+            .selected
+            .as_ref()
+            .filter(|_| selected == Selected::Known);
+        let decision = Decision {
+            selected,
+            selection: selection.map(|selected| Arc::clone(&selected.selection)),
+            is_new: decided_generation(&picture.policies) != picture.placement.metadata.generation,
+            later,
+            held: plan.bindings.held.clone(),
+            ..failed(&picture.placement)
+        };
+        self.world.decisions.decide(&picture.key(), decision);
+    }
+
+    /// The reconcile has failed before it could select anything.
+    pub(super) fn publish_failure(&self, placement: &Placement) {
+        let key = ObjectKey::of(placement);
+        self.world.decisions.decide(&key, failed(placement));
+    }
+}
+
+fn failed(placement: &Placement) -> Decision {
+    Decision {
+        of: (placement.uid(), placement.metadata.generation),
+        selected: Selected::Failing,
+        selection: None,
+        catalog: Arc::default(),
+        is_new: true,
+        later: BTreeSet::new(),
+        held: BTreeSet::new(),
+    }
+}

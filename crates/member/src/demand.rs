@@ -1,0 +1,118 @@
+//! What the engine asks its caller before it deletes an object. The engine knows one placement at a time; only the
+//! caller knows why an object is no longer desired, and what the other placements want.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, ready};
+use windlass_api::ObjectKey;
+use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::manifest::ManifestId;
+use windlass_render::parent::Parent;
+
+/// What the hub knows about an object that a placement no longer places on a cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Assessment {
+    /// Why the placement no longer places it.
+    pub cause: Cause,
+    /// What all placements want of it on the cluster.
+    pub wants: Vec<Want>,
+    /// Its last version on the hub had an annotation that keeps it. That version may never have reached the cluster.
+    pub is_kept: bool,
+    /// An update run has taken the placement back to a version from before the object, and the latest version still
+    /// contains it.
+    pub is_rolled_back: bool,
+}
+
+impl Assessment {
+    /// Nobody wants the object.
+    #[must_use]
+    pub const fn new(cause: Cause) -> Self {
+        Self {
+            cause,
+            wants: Vec::new(),
+            is_kept: false,
+            is_rolled_back: false,
+        }
+    }
+
+    /// The wants for the decision. A rollback removes an object, unless another placement has handed it over: then it
+    /// waits for the run that brings the latest version.
+    pub(crate) fn wants_of(&self, own: &ObjectKey, is_handed_over: bool) -> Vec<Want> {
+        let waits = (self.is_rolled_back && is_handed_over).then(|| Want::Wanted(own.clone()));
+        self.wants.iter().cloned().chain(waits).collect()
+    }
+
+    /// Whether some placement wants the object for certain.
+    #[must_use]
+    pub fn is_wanted(&self) -> bool {
+        let mut wants = self.wants.iter();
+        wants.any(|want| matches!(want, Want::Wanted(_)))
+    }
+}
+
+/// The demand of all placements on one cluster, as one of them sees it.
+pub trait Demand: Send + Sync {
+    /// The placement that asks.
+    fn placement(&self) -> &ObjectKey;
+
+    /// Its deletion protection.
+    fn protection(&self) -> Protection;
+
+    /// One assessment per object, in order. The engine asks right before it acts.
+    fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>>;
+
+    /// Whether somebody has replaced the hub's object with this UID by one with other content.
+    fn is_replaced<'a>(&'a self, id: &'a ManifestId, source_uid: &'a str) -> BoxFuture<'a, bool>;
+
+    /// A placement that is about to get objects; none if it has left the cluster in the meantime.
+    fn heir(&self, placement: &ObjectKey) -> Option<Parent>;
+
+    /// Reports that the cluster has accepted a deletion.
+    fn deleted(&self, permit: &Permit);
+}
+
+/// The demand for a caller that knows only one placement.
+pub(crate) struct Alone {
+    placement: ObjectKey,
+    cause: Cause,
+    protection: Protection,
+}
+
+impl Alone {
+    pub fn demand(placement: &ObjectKey, cause: Cause, is_protected: bool) -> Arc<dyn Demand> {
+        Arc::new(Self {
+            placement: placement.clone(),
+            cause,
+            protection: match is_protected {
+                true => Protection::On,
+                false => Protection::Off,
+            },
+        })
+    }
+}
+
+impl Demand for Alone {
+    fn placement(&self) -> &ObjectKey {
+        &self.placement
+    }
+
+    fn protection(&self) -> Protection {
+        self.protection
+    }
+
+    fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
+        ready(vec![Assessment::new(self.cause); ids.len()]).boxed()
+    }
+
+    fn is_replaced<'a>(&'a self, _: &'a ManifestId, _: &'a str) -> BoxFuture<'a, bool> {
+        ready(true).boxed()
+    }
+
+    fn heir(&self, _: &ObjectKey) -> Option<Parent> {
+        None
+    }
+
+    fn deleted(&self, _: &Permit) {}
+}

@@ -1,0 +1,85 @@
+//! The objects in a version of a placement, without their content.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_render::deletion::{holds_data, is_kept};
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::{Part, Scope, is_confined};
+
+use crate::render;
+use crate::selection::rules::ApiFilter;
+
+/// One object of a [`Catalog`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Listed {
+    /// The placement is allowed to place it.
+    pub is_allowed: bool,
+    /// An annotation keeps it on the clusters.
+    pub is_kept: bool,
+    /// Deleting it may delete data.
+    pub holds_data: bool,
+    /// The start of the UID of the hub's object.
+    pub source_uid: Option<String>,
+}
+
+/// See the module.
+#[derive(Debug, Default)]
+pub struct Catalog(HashMap<ManifestId, Listed>);
+
+impl Catalog {
+    /// The catalog of some manifests. Envelopes among them are opened.
+    #[must_use]
+    pub fn of(placement: &ObjectKey, manifests: &[Arc<Manifest>], filter: &ApiFilter) -> Self {
+        let is_envelope = |manifest: &&Arc<Manifest>| {
+            manifest.id.group == PLACEMENT_GROUP && manifest.envelope.is_none()
+        };
+        let envelopes = manifests
+            .iter()
+            .filter(is_envelope)
+            .map(|envelope| envelope.object.clone());
+        let opened = render::open(envelopes.collect(), &[], filter).manifests;
+        let namespace = placement.namespace.as_str();
+        let scope = match namespace {
+            "" => Scope::Cluster,
+            namespace => Scope::Namespace(namespace),
+        };
+        let mut all = HashMap::new();
+        for manifest in manifests
+            .iter()
+            .filter(|manifest| !is_envelope(manifest))
+            .chain(opened.iter())
+        {
+            let Manifest { id, object, .. } = &**manifest;
+            let part = Part {
+                object,
+                envelope: manifest.envelope.as_deref(),
+                vouched: manifest.vouched,
+            };
+            // A tenant must not inherit an object that it may not place.
+            let is_refused = is_confined(scope, &part)
+                && filter.confinement().object(namespace, object).is_err();
+            all.entry(id.any_version()).or_insert_with(|| Listed {
+                is_allowed: manifest.problem.is_none() && !is_refused,
+                is_kept: is_kept(object),
+                holds_data: holds_data(id, object),
+                source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
+            });
+        }
+        Self(all)
+    }
+
+    /// An object, in any version.
+    #[must_use]
+    pub fn get(&self, id: &ManifestId) -> Option<&Listed> {
+        self.0.get(&id.any_version())
+    }
+
+    /// Whether it contains an object that the placement is allowed to place.
+    #[must_use]
+    pub fn places(&self, id: &ManifestId) -> bool {
+        self.get(id).is_some_and(|listed| listed.is_allowed)
+    }
+}

@@ -1,0 +1,331 @@
+//! Keeps objects in their Works. An agent deletes an object as soon as its Work no longer contains it, and knows
+//! nothing of other Works. So the hub drops a manifest from a Work only if the object may be deleted.
+//!
+//! | the object | its Work |
+//! |---|---|
+//! | moves to another part or envelope of the placement | keeps it, in its new form |
+//! | is dropped, but may not be deleted | keeps it, in its last form |
+//! | is a Namespace that the Work of another placement contains | does not get it, because the agent would refuse it |
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{ManifestReason, Stage};
+use windlass_api::pull::{ManifestCondition, Work};
+use windlass_api::{labels, names};
+use windlass_render::deletion::{Contents, Rollout, holds_data, is_workload};
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::parent::unique;
+use windlass_status::conditions::find;
+
+use super::meta::{WorkMeta, parent_of};
+use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, objects_of};
+
+/// More parts than a snapshot can have.
+const MAX_PARTS: usize = 10_000;
+
+/// A Work with its manifests.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Carried {
+    /// The Work.
+    pub work: Arc<WorkMeta>,
+    /// Its manifests, in order.
+    pub manifests: Vec<Arc<Manifest>>,
+}
+
+impl Carried {
+    /// From a Work as the API server has it.
+    #[must_use]
+    pub fn of(mut work: Work) -> Self {
+        let objects = work
+            .spec
+            .workload
+            .take()
+            .and_then(|workload| workload.manifests);
+        let objects = objects.into_iter().flatten();
+        Self {
+            manifests: objects
+                .map(|raw| Arc::new(Manifest::of_snapshot(raw.0)))
+                .collect(),
+            work: Arc::new(work.into()),
+        }
+    }
+}
+
+/// The Works that a plan may take objects out of. Their manifests must be read first. A change of the same objects
+/// needs no read.
+#[must_use]
+pub fn losing(desired: &DesiredWorks, plan: &Plan) -> Vec<Arc<WorkMeta>> {
+    let changed = plan.items.iter().filter_map(|item| match &item.act {
+        Act::Replace(live) => Some((live, objects_of(desired.groups.get(item.group)?))),
+        Act::Keep | Act::Create | Act::Wait => None,
+    });
+    let changed =
+        changed.filter(|(live, objects)| live.mark(labels::WORK_OBJECTS) != Some(objects));
+    changed
+        .map(|(live, _)| live)
+        .chain(&plan.delete)
+        .cloned()
+        .collect()
+}
+
+/// The manifests of these Works that are no longer desired in any Work.
+#[must_use]
+pub fn dropped(desired: &DesiredWorks, carried: &[Carried]) -> Vec<Arc<Manifest>> {
+    let manifests = desired.groups.iter().flat_map(|group| &group.manifests);
+    let mut seen: HashSet<ManifestId> = manifests
+        .map(|manifest| manifest.id.any_version())
+        .collect();
+    let all = carried.iter().flat_map(|work| &work.manifests);
+    all.filter(|manifest| manifest.problem.is_none() && seen.insert(manifest.id.any_version()))
+        .cloned()
+        .collect()
+}
+
+/// The desired Works, in which each carried object stays where it is: the desired ones, and those in `staying`.
+#[must_use]
+pub fn with(
+    desired: &DesiredWorks,
+    plan: &Plan,
+    carried: &[Carried],
+    staying: &[Arc<Manifest>],
+) -> DesiredWorks {
+    let mut next = desired.clone();
+    let mut staying: HashMap<ManifestId, &Arc<Manifest>> =
+        staying.iter().map(|m| (m.id.any_version(), m)).collect();
+    let mut homes: HashMap<ManifestId, Vec<usize>> = HashMap::new();
+    for (at, group) in desired.groups.iter().enumerate() {
+        for manifest in &group.manifests {
+            homes.entry(manifest.id.any_version()).or_default().push(at);
+        }
+    }
+    for Carried { work, manifests } in carried {
+        let item = plan.items.iter().find(|item| item.name == work.name_any());
+        let own = item.map(|item| item.group);
+        let mut kept = Vec::new();
+        for id in manifests.iter().map(|manifest| manifest.id.any_version()) {
+            match homes.get(&id).map(Vec::as_slice) {
+                Some([home]) if Some(*home) != own => {
+                    kept.extend(take(&mut next.groups[*home], &id));
+                }
+                Some(_) => {}
+                None => kept.extend(staying.remove(&id).cloned()),
+            }
+        }
+        if kept.is_empty() {
+            continue;
+        }
+        let at = own.unwrap_or_else(|| {
+            next.groups.push(group_of(desired, work));
+            next.groups.len() - 1
+        });
+        let group = &mut next.groups[at].manifests;
+        group.extend(kept);
+        // In the present order, a Work that only keeps what it has needs no write.
+        let places: HashMap<ManifestId, usize> = manifests
+            .iter()
+            .map(|m| m.id.any_version())
+            .zip(0..)
+            .collect();
+        group.stable_sort_by_key(|manifest| {
+            places
+                .get(&manifest.id.any_version())
+                .copied()
+                .unwrap_or(usize::MAX)
+        });
+    }
+    if next.groups.iter().any(|group| !group.manifests.is_empty()) {
+        next.groups.retain(|group| !group.manifests.is_empty());
+    }
+    next
+}
+
+fn take(group: &mut Group, id: &ManifestId) -> Option<Arc<Manifest>> {
+    let at = group
+        .manifests
+        .iter()
+        .position(|manifest| manifest.id.any_version() == *id)?;
+    Some(group.manifests.remove(at))
+}
+
+/// An empty group that gets the name of a Work.
+fn group_of(desired: &DesiredWorks, work: &WorkMeta) -> Group {
+    let (placement, name, envelope) = (&desired.placement, work.name_any(), envelope_of(work));
+    let base = names::work_base(&placement.namespace, &placement.name);
+    let is_its = |part: &usize| {
+        let usual = names::part_work(&base, *part);
+        envelope.is_some() || usual == name || names::hashed(&usual, &unique(placement)) == name
+    };
+    Group {
+        part: (0..MAX_PARTS).find(is_its).unwrap_or_default(),
+        envelope,
+        manifests: Vec::new(),
+    }
+}
+
+/// Whether the agent has looked at the current generation of a Work.
+#[must_use]
+pub fn is_reported(work: &WorkMeta) -> bool {
+    let mut conditions = work.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|condition| condition.observed_generation == work.metadata.generation)
+}
+
+/// How far the agent has got with the desired objects. `works` are those with the desired content; none if one is
+/// missing. The dropped objects don't count, because a new version may drop exactly the object that fails.
+#[must_use]
+pub fn rollout(works: Option<&[Arc<WorkMeta>]>, dropped: &[Arc<Manifest>]) -> Rollout {
+    let of_work = |work: &Arc<WorkMeta>| {
+        let conditions = work
+            .status
+            .as_ref()
+            .map_or(&[][..], |status| &status.conditions);
+        let reported = |stage: Stage| {
+            find(conditions, stage.as_str())
+                .filter(|found| found.observed_generation == work.metadata.generation)
+        };
+        let (Some(applied), available) = (reported(Stage::Applied), reported(Stage::Available))
+        else {
+            return Rollout::Applying;
+        };
+        let is_dropped = |id: &ManifestId| {
+            dropped
+                .iter()
+                .any(|manifest| manifest.id.any_version() == *id)
+        };
+        let (refused, unavailable) = (
+            failing(work, Stage::Applied),
+            failing(work, Stage::Available),
+        );
+        let is_applied =
+            applied.status == "True" || !refused.is_empty() && refused.iter().all(is_dropped);
+        let is_known = available.is_some_and(|available| available.status == "True")
+            || !(refused.is_empty() && unavailable.is_empty());
+        match (
+            is_applied,
+            is_known
+                && unavailable
+                    .iter()
+                    .all(|id| is_dropped(id) || !is_workload(id)),
+        ) {
+            (false, _) => Rollout::Applying,
+            (true, false) => Rollout::Applied,
+            (true, true) => Rollout::Available,
+        }
+    };
+    works.map_or(Rollout::Applying, |works| {
+        works.iter().map(of_work).min().unwrap_or_default()
+    })
+}
+
+fn reports(work: &WorkMeta) -> impl Iterator<Item = &ManifestCondition> {
+    work.status
+        .iter()
+        .flat_map(|status| status.manifest_conditions.iter().flatten())
+}
+
+/// The objects of a Work whose condition of a type is not True, in any version.
+fn failing(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
+    let fails = |report: &&ManifestCondition| {
+        find(&report.conditions, stage.as_str()).is_some_and(|found| found.status != "True")
+    };
+    let id = |report: &ManifestCondition| {
+        let id = report.identifier.clone();
+        ManifestId {
+            group: id.group.unwrap_or_default(),
+            version: String::new(),
+            kind: id.kind.unwrap_or_default(),
+            namespace: id.namespace.filter(|namespace| !namespace.is_empty()),
+            name: id.name.unwrap_or_default(),
+        }
+    };
+    reports(work).filter(fails).map(id).collect()
+}
+
+/// The contents of a Namespace or CRD, as far as manifests show them. The hub can't see other objects on a cluster with
+/// an agent.
+#[must_use]
+pub fn contents<'a>(
+    container: &Manifest,
+    mut staying: impl Iterator<Item = &'a Arc<Manifest>>,
+    dropped: &[Arc<Manifest>],
+) -> Contents {
+    let spec = &container.object["spec"];
+    let is_inside = |manifest: &Manifest| match container.id.kind.as_str() {
+        "Namespace" => manifest.id.namespace.as_ref() == Some(&container.id.name),
+        _ => spec["group"] == manifest.id.group && spec["names"]["kind"] == manifest.id.kind,
+    };
+    let leaves_claims = |manifest: &Manifest| {
+        let templates = manifest.object["spec"]["volumeClaimTemplates"].as_array();
+        manifest.id.kind == "StatefulSet"
+            && templates.is_some_and(|templates| !templates.is_empty())
+            && !holds_data(&manifest.id, &manifest.object)
+    };
+    match staying.any(|manifest| is_inside(manifest))
+        || dropped
+            .iter()
+            .any(|manifest| is_inside(manifest) && leaves_claims(manifest))
+    {
+        true => Contents::Staying,
+        false => Contents::Nothing,
+    }
+}
+
+/// A manifest with the annotation that keeps it. The reason why it stays may be gone at the next look.
+#[must_use]
+pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
+    let mut object = manifest.object.clone();
+    if let Some(metadata) = object["metadata"].as_object_mut() {
+        let annotations = metadata.entry("annotations").or_insert(json!(null));
+        let mut all = annotations.as_object().cloned().unwrap_or_default();
+        all.insert(labels::KEEP.to_owned(), json!("true"));
+        *annotations = all.into();
+    }
+    Arc::new(Manifest::of_snapshot(object))
+}
+
+/// Takes the Namespaces out that the Work of another placement has, and returns them. `own` are the placement's Works,
+/// and `all` lists those of the cluster.
+pub fn leave_shared(
+    desired: &mut DesiredWorks,
+    own: &[Arc<WorkMeta>],
+    all: impl Fn() -> Vec<Arc<WorkMeta>>,
+) -> Vec<ManifestId> {
+    let (mut shared, others) = (Vec::new(), std::cell::LazyCell::new(all));
+    let placement = &desired.placement;
+    for group in &mut desired.groups {
+        group.manifests.retain(|manifest| {
+            let id = &manifest.id;
+            let is_shared = id.kind == "Namespace"
+                && id.group.is_empty()
+                && !own.iter().any(|work| has_namespace(work, &id.name))
+                && others
+                    .iter()
+                    .any(|work| has_namespace(work, &id.name) && parent_of(work) != *placement);
+            shared.extend(is_shared.then(|| id.any_version()));
+            !is_shared
+        });
+    }
+    shared
+}
+
+/// Whether a Work contains a Namespace, and its agent has not refused to take that over.
+fn has_namespace(work: &WorkMeta, name: &str) -> bool {
+    let is_refused = |report: &ManifestCondition| {
+        let applied = find(&report.conditions, Stage::Applied.as_str());
+        report.identifier.kind.as_deref() == Some("Namespace")
+            && report.identifier.name.as_deref() == Some(name)
+            && applied
+                .is_some_and(|applied| applied.reason == ManifestReason::FailedToTakeOver.as_str())
+    };
+    let mut listed = work
+        .mark(labels::WORK_NAMESPACES)
+        .unwrap_or_default()
+        .split(',');
+    listed.any(|listed| listed == name)
+        && work.metadata.deletion_timestamp.is_none()
+        && !reports(work).any(is_refused)
+}

@@ -1,0 +1,148 @@
+//! The same rules on a cluster with an agent, as far as Works allow. An agent deletes what leaves a Work.
+
+use windlass_tests::agents::{Agents, Behaviour};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use super::app::{GROUP, app, applied, config, delete, namespace, placement, reports};
+use crate::fleets;
+
+const CLUSTER: &str = "policy: {placementType: PickFixed, clusterNames: [agent-1]}";
+
+struct Fixture {
+    agents: Agents,
+    fleet: Fleet,
+}
+
+pub fn tests() -> Group {
+    let list = scenarios! { set_up;
+        a_renamed_placement_leaves_its_objects_to_the_new_one,
+        a_dropped_object_stays_in_its_work_until_the_version_is_applied,
+        only_the_kept_objects_outlive_a_placement,
+        an_object_that_moves_into_an_envelope_stays_in_its_work,
+    };
+    list.build()
+}
+
+fn set_up() -> Fixture {
+    let fleet = fleets::joined("deletions-agent", &[]);
+    let agents = Agents::start(&fleet);
+    fleet.apply("hub", "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent-1},
+        spec: {identity: {kind: User, name: agent-1, apiGroup: rbac.authorization.k8s.io}}}");
+    eventually("the cluster has joined", || {
+        fleet.get(
+            "hub",
+            "cluster agent-1",
+            "{.status.conditions[?(@.type==\"Joined\")].status}",
+        ) == "True"
+    });
+    Fixture { agents, fleet }
+}
+
+fn whole(name: &str, namespace: &str) -> String {
+    placement(name, (namespace, "NamespaceWithResources"), CLUSTER)
+}
+
+/// The names of the objects in all Works of a placement.
+fn objects(fleet: &Fleet, placement: &str) -> String {
+    let works =
+        format!("works -n fleet-member-agent-1 -l kubernetes-fleet.io/parent-CRP={placement}");
+    let names = fleet.get(
+        "hub",
+        &works,
+        "{.items[*].spec.workload.manifests[*].metadata.name}",
+    );
+    let mut names: Vec<&str> = names.split_whitespace().collect();
+    names.sort_unstable();
+    names.join(" ")
+}
+
+fn was_removed(agents: &Agents, placement: &str) -> bool {
+    agents
+        .removed()
+        .contains(&format!("fleet-member-agent-1/{placement}-work"))
+}
+
+fn a_renamed_placement_leaves_its_objects_to_the_new_one(Fixture { agents, fleet }: &Fixture) {
+    fleet.apply("hub", &(app("old") + &whole("old", "old")));
+    applied(fleet, "old");
+    fleet.apply("hub", &whole("new", "old"));
+    eventually("the new Work lacks the shared Namespace", || {
+        objects(fleet, "new") == "c data web"
+    });
+    delete(fleet, "old");
+    assert!(!was_removed(agents, "old"));
+    eventually("the new Work gets the Namespace", || {
+        objects(fleet, "new") == "c data old web"
+    });
+    delete(fleet, "new");
+    assert!(was_removed(agents, "new"));
+}
+
+fn a_dropped_object_stays_in_its_work_until_the_version_is_applied(
+    Fixture { agents, fleet }: &Fixture,
+) {
+    fleet.apply("hub", &(app("late") + &whole("late", "late")));
+    applied(fleet, "late");
+    agents.behave("agent-1", Behaviour::Fails);
+    fleet.apply("hub", &config("late", "x"));
+    reports(fleet, "late", "not applied");
+    fleet.kubectl("hub", "delete cm c -n late");
+    fleet.apply("hub", &config("late", "z"));
+    eventually("the new version is sent", || {
+        objects(fleet, "late") == "c data late web x z"
+    });
+    agents.behave("agent-1", Behaviour::Good);
+    eventually("the old object is dropped", || {
+        objects(fleet, "late") == "data late web x z"
+    });
+}
+
+fn only_the_kept_objects_outlive_a_placement(Fixture { agents, fleet }: &Fixture) {
+    let kept = app("kept").replace(
+        "name: data,",
+        "name: data, annotations: {windlass.dev/keep: 'true'},",
+    );
+    fleet.apply("hub", &(kept + &whole("kept", "kept")));
+    applied(fleet, "kept");
+    agents.behave("agent-1", Behaviour::Silent);
+    fleet.kubectl("hub", "delete crp kept --wait=false");
+    eventually("the Work shrinks to the claim and its Namespace", || {
+        objects(fleet, "kept") == "data kept"
+    });
+    agents.behave("agent-1", Behaviour::Good);
+    eventually("the placement is gone", || {
+        fleet.get("hub", "crp kept", "{.metadata.name}").is_empty()
+    });
+    assert!(!was_removed(agents, "kept"));
+}
+
+fn an_object_that_moves_into_an_envelope_stays_in_its_work(Fixture { fleet, .. }: &Fixture) {
+    let envelope = |name: &str, value: &str| {
+        format!(
+            "---\n{{apiVersion: {GROUP}, kind: ResourceEnvelope, metadata: {{name: {name}, namespace: moves}}, data: {{k:
+              {{apiVersion: v1, kind: ConfigMap, metadata: {{name: c, namespace: moves}}, data: {{v: {value}}}}}}}}}\n"
+        )
+    };
+    fleet.apply(
+        "hub",
+        &[
+            namespace("moves"),
+            envelope("one", "a"),
+            whole("moves", "moves"),
+        ]
+        .concat(),
+    );
+    let values = || {
+        let work = "works -n fleet-member-agent-1 -l kubernetes-fleet.io/envelope-name=one";
+        fleet.get("hub", work, "{.items[*].spec.workload.manifests[*].data.v}")
+    };
+    eventually("the envelope is placed", || values() == "a");
+    fleet.apply("hub", &envelope("two", "b"));
+    eventually("both envelopes have it", || {
+        objects(fleet, "moves") == "c c moves"
+    });
+    fleet.kubectl("hub", "delete resourceenvelope one -n moves");
+    eventually("the first Work has the new version", || {
+        values() == "b" && objects(fleet, "moves") == "c moves"
+    });
+}

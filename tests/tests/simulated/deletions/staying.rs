@@ -1,0 +1,257 @@
+//! Objects that stay although no placement wants them.
+
+use windlass_tests::{Fleet, eventually};
+
+use super::app::{
+    GROUP, app, applied, claim, config, delete, deployment, is_deleted, namespace, owner, place,
+    placed, placement, reports, uid, uids, whole,
+};
+
+pub fn the_claim_of_a_stateful_set_blocks_neither_a_drain_nor_the_return(fleet: &Fleet) {
+    let set = "---\n{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, namespace: set}, spec: {replicas: 0,
+        selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}}}\n";
+    let all = placement(
+        "set",
+        ("set", "NamespaceWithResources"),
+        "policy: {placementType: PickAll}",
+    );
+    fleet.apply("hub", &(namespace("set") + set + &all));
+    applied(fleet, "set");
+    fleet.apply("member-1", &claim("set", "data-db-0"));
+    let before = ["ns set", "pvc data-db-0"].map(|what| uid(fleet, what, "set"));
+    let taint = |taints: &str| {
+        fleet.kubectl(
+            "hub",
+            &format!(
+                "patch cluster member-1 --type=merge -p {{\"spec\":{{\"taints\":[{taints}]}}}}"
+            ),
+        )
+    };
+    taint(r#"{"key":"cordon-key","value":"cordon-value","effect":"NoSchedule"}"#);
+    fleet.apply("hub", &format!("{{apiVersion: {GROUP}, kind: ClusterResourcePlacementEviction, metadata: {{name: set}},
+        spec: {{placementName: set, clusterName: member-1}}}}"));
+    eventually("the removal ends", || {
+        fleet
+            .get(
+                "hub",
+                "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=set",
+                "{.items[*].metadata.name}",
+            )
+            .is_empty()
+    });
+    assert_eq!(uid(fleet, "statefulset db", "set"), "");
+    taint("");
+    eventually("the app returns", || {
+        !uid(fleet, "statefulset db", "set").is_empty()
+    });
+    assert_eq!(
+        ["ns set", "pvc data-db-0"].map(|what| uid(fleet, what, "set")),
+        before
+    );
+    assert_eq!(owner(fleet, "ns set", "set"), "set-work");
+}
+
+/// An override of one object on all clusters.
+fn override_of(namespace: &str, (group, kind, name): (&str, &str, &str), rule: &str) -> String {
+    format!(
+        "---\n{{apiVersion: {GROUP}, kind: ResourceOverride, metadata: {{name: {name}, namespace: {namespace}}}, spec: {{
+          placement: {{name: {namespace}}}, resourceSelectors: [{{group: '{group}', version: v1, kind: {kind}, name: {name}}}],
+          policy: {{overrideRules: [{{clusterSelector: {{clusterSelectorTerms: []}}, {rule}}}]}}}}}}\n"
+    )
+}
+
+pub fn a_new_uid_on_the_hub_recreates_nothing(fleet: &mut Fleet) {
+    let before = place(fleet, "moved");
+    fleet.kill_hub();
+    fleet.kubectl(
+        "hub",
+        "patch pvc data -n moved --type=merge -p {\"metadata\":{\"finalizers\":null}}",
+    );
+    for what in ["pvc data", "deploy web"] {
+        fleet.kubectl("hub", &format!("delete {what} -n moved --timeout=60s"));
+    }
+    let class = "jsonPatchOverrides: [{op: replace, path: /spec/storageClassName, value: b}]";
+    let selector =
+        "jsonPatchOverrides: [{op: replace, path: /spec/selector/matchLabels/a, value: c},
+        {op: replace, path: /spec/template/metadata/labels/a, value: c}]";
+    let changes = [
+        app("moved"),
+        config("moved", "later"),
+        override_of("moved", ("", "PersistentVolumeClaim", "data"), class),
+        override_of("moved", ("apps", "Deployment", "web"), selector),
+    ];
+    fleet.apply("hub", &changes.concat());
+    fleet.start_hub();
+    reports(fleet, "moved", "2 of 5 object(s) are not applied");
+    reports(fleet, "moved", "its data is lost");
+    assert_eq!(uids(fleet, "moved"), before);
+}
+
+pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
+    let before = place(fleet, "refused");
+    fleet.apply("member-1", "
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: refused}, spec: {
+  matchConstraints: {resourceRules: [{apiGroups: [apps], apiVersions: ['*'], operations: [CREATE], resources: [deployments]}]},
+  validations: [{expression: \"object.metadata.name != 'refused'\"}]}}
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: refused},
+  spec: {policyName: refused, validationActions: [Deny]}}");
+    let new = deployment("refused", "refused");
+    eventually("the policy is in force", || {
+        fleet
+            .try_kubectl("member-1", "create --dry-run=server -f -", Some(&new))
+            .is_err()
+    });
+    fleet.apply("hub", &new);
+    reports(fleet, "refused", "1 of 5 object(s) are not applied");
+    for what in ["cm c", "deploy web"] {
+        fleet.kubectl("hub", &format!("delete {what} -n refused"));
+    }
+    reports(fleet, "refused", "1 of 3 object(s) are not applied");
+    assert_eq!(uids(fleet, "refused"), before);
+    fleet.kubectl(
+        "member-1",
+        "delete validatingadmissionpolicybinding refused",
+    );
+    is_deleted(fleet, "deploy web", "refused");
+    is_deleted(fleet, "cm c", "refused");
+}
+
+pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
+    let before = place(fleet, "slow");
+    // A paused Deployment creates no Pods.
+    let new = |state: &str| deployment("slow", "new").replace("replicas: 0", state);
+    fleet.apply("hub", &new("replicas: 1, paused: true"));
+    reports(fleet, "slow", "Deployment slow/new");
+    for what in ["cm c", "deploy web"] {
+        fleet.kubectl("hub", &format!("delete {what} -n slow"));
+    }
+    is_deleted(fleet, "deploy web", "slow");
+    reports(
+        fleet,
+        "slow",
+        "ConfigMap slow/c, which stays until the workloads",
+    );
+    assert_eq!(uid(fleet, "cm c", "slow"), before[1]);
+    fleet.apply("hub", &new("replicas: 0, paused: false"));
+    is_deleted(fleet, "cm c", "slow");
+}
+
+pub fn cascade_orphan_leaves_the_app(fleet: &mut Fleet) {
+    let before = ["orphan", "unseen"].map(|name| place(fleet, name));
+    fleet.kubectl("hub", "delete crp orphan --cascade=orphan --timeout=60s");
+    fleet.kill_hub();
+    fleet.kubectl("hub", "delete crp unseen --cascade=orphan --wait=false");
+    eventually("the garbage collector has finished", || {
+        !fleet
+            .get("hub", "crp unseen", "{.metadata.finalizers}")
+            .contains("orphan")
+    });
+    fleet.start_hub();
+    eventually("the placement is gone", || {
+        fleet
+            .get("hub", "crp unseen", "{.metadata.name}")
+            .is_empty()
+    });
+    assert_eq!(["orphan", "unseen"].map(|name| uids(fleet, name)), before);
+    assert_eq!(owner(fleet, "pvc data", "unseen"), "");
+}
+
+pub fn a_claim_with_an_owner_outside_keeps_its_namespace(fleet: &Fleet) {
+    let before = place(fleet, "owned");
+    fleet.apply(
+        "member-1",
+        "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: operator}}",
+    );
+    let role = fleet.get("member-1", "clusterrole operator", "{.metadata.uid}");
+    let owners = format!(
+        "name: theirs, ownerReferences: [{{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, name: operator, uid: '{role}'}}]"
+    );
+    fleet.apply(
+        "member-1",
+        &claim("owned", "theirs").replace("name: theirs", &owners),
+    );
+    fleet.kubectl("hub", "delete crp owned --wait=false");
+    reports(fleet, "owned", "holds PersistentVolumeClaim theirs");
+    assert_eq!(uid(fleet, "ns owned", "owned"), before[0]);
+}
+
+pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
+    let before = place(fleet, "keep");
+    fleet.kubectl("hub", "annotate cm c -n keep helm.sh/resource-policy=keep");
+    eventually("the annotation is placed", || {
+        fleet
+            .get("member-1", "cm c -n keep", "{.metadata.annotations}")
+            .contains("resource-policy")
+    });
+    fleet.kubectl("hub", "delete cm c -n keep");
+    eventually("the ConfigMap is released", || {
+        owner(fleet, "cm c", "keep").is_empty()
+    });
+    // This annotation never reaches a snapshot.
+    fleet.kill_hub();
+    fleet.kubectl("hub", "annotate pvc data -n keep windlass.dev/keep=true");
+    fleet.kubectl("hub", "delete crp keep --wait=false");
+    fleet.start_hub();
+    eventually("the placement is gone", || {
+        fleet.get("hub", "crp keep", "{.metadata.name}").is_empty()
+    });
+    assert_eq!(
+        uids(fleet, "keep"),
+        [&before[0], &before[1], &before[2], ""]
+    );
+}
+
+pub fn full_protection_holds_envelopes_and_overrides(fleet: &Fleet) {
+    let envelope = |name: &str| {
+        format!(
+            "---\n{{apiVersion: {GROUP}, kind: ResourceEnvelope, metadata: {{name: e, namespace: all}},
+              data: {{k: {{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}, namespace: all}}}}}}}}\n"
+        )
+    };
+    fleet.apply(
+        "hub",
+        &[app("all"), envelope("old"), whole("all", "all")].concat(),
+    );
+    let before = placed(fleet, "all");
+    eventually("the envelope is placed", || {
+        !uid(fleet, "cm old", "all").is_empty()
+    });
+    fleet.kubectl(
+        "hub",
+        "annotate crp all windlass.dev/deletion-protection=all",
+    );
+    let leave_out = override_of("all", ("apps", "Deployment", "web"), "overrideType: Delete");
+    fleet.apply("hub", &(envelope("new") + &leave_out));
+    reports(fleet, "all", "ConfigMap all/old, which is protected");
+    reports(fleet, "all", "Deployment all/web, which is protected");
+    assert_eq!(uids(fleet, "all"), before);
+    fleet.kubectl(
+        "hub",
+        "annotate crp all windlass.dev/deletion-protection=true --overwrite",
+    );
+    is_deleted(fleet, "cm old", "all");
+    is_deleted(fleet, "deploy web", "all");
+}
+
+pub fn a_deleted_claim_is_logged_and_gets_an_event(fleet: &Fleet) {
+    place(fleet, "logged");
+    fleet.kubectl("hub", "delete pvc data -n logged --wait=false");
+    is_deleted(fleet, "pvc data", "logged");
+    eventually("there is an event", || {
+        let notes = fleet.get(
+            "hub",
+            "events.events.k8s.io -n default",
+            "{.items[?(@.reason==\"ClaimDeleted\")].note}",
+        );
+        notes.contains(
+            "PersistentVolumeClaim logged/data on cluster member-1: it was deleted on the hub",
+        )
+    });
+    delete(fleet, "logged");
+    assert!(
+        fleet
+            .log()
+            .contains("deleted Deployment logged/web: its placement was deleted")
+    );
+}
