@@ -282,6 +282,7 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     }
     match kind {
         "StatefulSet" => stateful_set(object, old, causes),
+        "PersistentVolumeClaim" => claim(object, old, causes),
         "ConfigMap" | "Secret" if old["immutable"] == true => {
             for field in ["immutable", "data", "binaryData"] {
                 if object.get(field) != old.get(field) {
@@ -307,6 +308,29 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
             }
         }
         _ => {}
+    }
+}
+
+fn claim(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
+    let is_bound = old["status"]["phase"] == "Bound";
+    let fixed = |object: &Value| {
+        let mut spec = object["spec"].as_object().cloned().unwrap_or_default();
+        // These can be set once.
+        for field in ["volumeName", "storageClassName"] {
+            if old["spec"][field].is_null() {
+                spec.remove(field);
+            }
+        }
+        if is_bound {
+            spec.remove("resources");
+            spec.remove("volumeAttributesClassName");
+        }
+        spec
+    };
+    if fixed(object) != fixed(old) {
+        let why = "spec is immutable after creation except resources.requests and volumeAttributesClassName for \
+            bound claims";
+        causes.push(Cause::forbidden("spec", why));
     }
 }
 

@@ -20,6 +20,8 @@ const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
 
 /// When a namespace is emptied again whose objects can't be deleted.
 const AGAIN: Duration = Duration::from_secs(1);
+/// The time between the deletions of a deleted definition's objects. Clients see each one while the kind still exists.
+const NEXT_OBJECT: Duration = Duration::from_millis(10);
 pub(crate) const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
 /// Works for as long as the server exists.
@@ -116,7 +118,7 @@ impl State {
             self.soon(Task::Namespace(text(old, "/metadata/namespace").to_owned()));
         }
         if kind.is_custom() {
-            self.soon(Task::Definition(kind.resource()));
+            self.schedule(Task::Definition(kind.resource()), NEXT_OBJECT);
         }
         if kind.is("apiextensions.k8s.io", "customresourcedefinitions") {
             self.kinds
@@ -234,22 +236,26 @@ impl State {
             ),
         ];
         for (plural, name, object) in own {
-            let Some(kind) = self.kinds.find("", plural).cloned() else {
-                continue;
-            };
-            let Some(version) = kind.versions.first() else {
-                continue;
-            };
-            let at = At {
-                kind: &kind,
-                version,
-                namespace,
-                name,
-                subresource: "",
-            };
-            // One that is there already is as wanted.
-            drop(self.create(&at, object, &How::controller()));
+            self.ensure(plural, namespace, name, object);
         }
+    }
+
+    /// Creates an object of the core group as a controller does, unless it exists.
+    pub(crate) fn ensure(&mut self, plural: &str, namespace: &str, name: &str, object: Value) {
+        let Some(kind) = self.kinds.find("", plural).cloned() else {
+            return;
+        };
+        let Some(version) = kind.versions.first() else {
+            return;
+        };
+        let at = At {
+            kind: &kind,
+            version,
+            namespace,
+            name,
+            subresource: "",
+        };
+        drop(self.create(&at, object, &How::controller()));
     }
 
     /// Looks at everything anew: the objects are others than before.
@@ -291,6 +297,10 @@ impl State {
                 .collect();
             for object in &objects {
                 self.delete_at(object);
+                if self.store.at(name, &object.key).is_none() {
+                    // `has_gone` has scheduled the next one.
+                    return;
+                }
             }
             if self.store.list(name, "").next().is_none() {
                 self.change(&place, "", |object| remove_finalizer(object, CLEANUP));

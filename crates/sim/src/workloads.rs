@@ -60,6 +60,35 @@ impl State {
         !containers.iter().any(is_missing) && (is_anywhere || nodes.any(|(_, node)| fits(node)))
     }
 
+    /// Creates the claims of a StatefulSet's pods. They have no owner, so they outlive the StatefulSet.
+    fn create_claims(&mut self, set: &Value) {
+        let (namespace, name) = (
+            text(set, "/metadata/namespace"),
+            text(set, "/metadata/name"),
+        );
+        let spec = &set["spec"];
+        let first = spec["ordinals"]["start"].as_u64().unwrap_or_default();
+        let replicas = spec["replicas"].as_u64().unwrap_or(1);
+        for template in spec["volumeClaimTemplates"]
+            .as_array()
+            .into_iter()
+            .flatten()
+        {
+            let labels = [
+                &template["metadata"]["labels"],
+                &spec["selector"]["matchLabels"],
+            ];
+            let mut claim = json!({ "metadata": {}, "spec": template["spec"] });
+            for (key, value) in labels.into_iter().filter_map(Value::as_object).flatten() {
+                claim["metadata"]["labels"][key] = value.clone();
+            }
+            for ordinal in first..first + replicas {
+                let name = format!("{}-{name}-{ordinal}", text(template, "/metadata/name"));
+                self.ensure("persistentvolumeclaims", namespace, &name, claim.clone());
+            }
+        }
+    }
+
     /// Brings the status of a workload up to what its pods are like now.
     pub(crate) fn see_to_workload(&mut self, place: &Place) {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
@@ -67,6 +96,9 @@ impl State {
         };
         if object.field("/metadata/deletionTimestamp").is_some() {
             return;
+        }
+        if object["kind"] == "StatefulSet" && self.workloads.ready_after.is_some() {
+            self.create_claims(&object);
         }
         let generation = object["metadata"]["generation"]
             .as_i64()

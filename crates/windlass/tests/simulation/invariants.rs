@@ -8,6 +8,7 @@ use windlass_sim::text;
 
 use crate::apps::PICKED;
 use crate::fleet::{Fleet, HUB, MEMBERS};
+use crate::net::{Observer, Write};
 
 /// Where an app was seen, and which object of it.
 type Place = (&'static str, String);
@@ -224,9 +225,11 @@ impl Invariants {
     pub fn broken(&self) -> Option<String> {
         self.state().broken.clone()
     }
+}
 
+impl Observer for Invariants {
     /// Looks at everything there is.
-    pub fn look(&self, fleet: &Fleet) {
+    fn written(&self, fleet: &Fleet, _: &Write<'_>) {
         let state = &mut *self.state();
         if state.broken.is_none() {
             state.broken = state

@@ -15,8 +15,11 @@ mod others;
 mod play;
 mod scale;
 mod scenes;
+mod sharing;
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -81,6 +84,62 @@ where
         .unwrap_or_else(|_| Err("it has panicked".to_owned()))
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum AfterFailure {
+    Stop,
+    GoOn,
+}
+
+/// Runs the seeds that the environment asks for, on all cores. Returns the failures by seed.
+fn run_seeds<E: Send>(
+    default: u64,
+    after: AfterFailure,
+    failure_of: impl Fn(u64) -> Option<E> + Sync,
+) -> BTreeMap<u64, E> {
+    let first = number("WINDLASS_FIRST_SEED").unwrap_or(1);
+    let minutes = number("WINDLASS_MINUTES");
+    let count = match minutes {
+        Some(_) => u64::MAX,
+        None => number("WINDLASS_SEEDS").unwrap_or(default),
+    };
+    let seeds = Mutex::new((first..).take(usize::try_from(count).unwrap()));
+    let begun = clock::monotonic();
+    let is_over =
+        || minutes.is_some_and(|minutes| begun.elapsed() > Duration::from_secs(60 * minutes));
+    let (done, stops) = (AtomicU64::new(0), AtomicBool::new(false));
+    let failures = Mutex::new(BTreeMap::new());
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| {
+                while !stops.load(Ordering::Relaxed) && !is_over() {
+                    let Some(seed) = seeds.lock().unwrap().next() else {
+                        break;
+                    };
+                    done.fetch_add(1, Ordering::Relaxed);
+                    if let Some(why) = failure_of(seed) {
+                        stops.store(after == AfterFailure::Stop, Ordering::Relaxed);
+                        failures.lock().unwrap().insert(seed, why);
+                    }
+                }
+            });
+        }
+    });
+    let done = done.into_inner();
+    println!("{done} seeds in {:.0} s", begun.elapsed().as_secs_f64());
+    failures.into_inner().unwrap()
+}
+
+fn assert_no_failures(failures: &BTreeMap<u64, impl Display>) {
+    let lines = failures
+        .iter()
+        .map(|(seed, why)| format!("WINDLASS_SEED={seed}: {why}"));
+    assert!(
+        failures.is_empty(),
+        "{}",
+        lines.collect::<Vec<_>>().join("\n")
+    );
+}
+
 /// `WINDLASS_SEED` replays one seed and says all that happens, `WINDLASS_SEEDS` runs so many, `WINDLASS_MINUTES` so long;
 /// `WINDLASS_FIRST_SEED` is where they begin.
 #[test]
@@ -93,41 +152,10 @@ fn every_course_of_events_ends_well() {
         run(seed, &template, true).unwrap();
         return;
     }
-    let first = number("WINDLASS_FIRST_SEED").unwrap_or(1);
-    let minutes = number("WINDLASS_MINUTES");
-    let count = match minutes {
-        Some(_) => u64::MAX,
-        None => number("WINDLASS_SEEDS").unwrap_or(SEEDS),
-    };
-    let seeds = Mutex::new((first..).take(usize::try_from(count).unwrap()));
-    let begun = clock::monotonic();
-    let is_over =
-        || minutes.is_some_and(|minutes| begun.elapsed() > Duration::from_secs(60 * minutes));
-    let (done, failed) = (AtomicU64::new(0), AtomicBool::new(false));
-    let failures = Mutex::new(Vec::new());
-    std::thread::scope(|scope| {
-        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(|| {
-                while !failed.load(Ordering::Relaxed) && !is_over() {
-                    let Some(seed) = seeds.lock().unwrap().next() else {
-                        break;
-                    };
-                    done.fetch_add(1, Ordering::Relaxed);
-                    if let Err(why) = run(seed, &template, false) {
-                        failed.store(true, Ordering::Relaxed);
-                        failures
-                            .lock()
-                            .unwrap()
-                            .push(format!("WINDLASS_SEED={seed}: {why}"));
-                    }
-                }
-            });
-        }
+    let failures = run_seeds(SEEDS, AfterFailure::Stop, |seed| {
+        run(seed, &template, false).err()
     });
-    let done = done.into_inner();
-    println!("{done} seeds in {:.0} s", begun.elapsed().as_secs_f64());
-    let failures = failures.into_inner().unwrap();
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert_no_failures(&failures);
     let again = run(WARM_UP, &template, false);
     assert_eq!(
         again,

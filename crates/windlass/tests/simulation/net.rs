@@ -16,9 +16,11 @@ use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Random, Wire};
 
 use crate::fleet::{Fleet, address};
-use crate::invariants::Invariants;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
+
+/// The longest time that a request or an answer takes without a fault.
+const LATENCY: Duration = Duration::from_millis(5);
 
 /// True once in so many times.
 pub fn once_in(random: &mut Random, times: u64) -> bool {
@@ -27,6 +29,22 @@ pub fn once_in(random: &mut Random, times: u64) -> bool {
 
 pub fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
     choices[usize::try_from(random.below(choices.len() as u64)).unwrap()]
+}
+
+/// A write that a server has answered.
+pub struct Write<'a> {
+    pub server: &'static str,
+    pub path: &'a str,
+    /// When the hub sent it. It may have arrived much later.
+    pub sent: clock::Instant,
+}
+
+/// Checks a course of events while it runs.
+pub trait Observer: Send + Sync + 'static {
+    fn written(&self, fleet: &Fleet, write: &Write<'_>);
+
+    /// A request to a server meets a fault that lasts so long.
+    fn disturbed(&self, _server: &'static str, _lasts: Duration) {}
 }
 
 /// What happens to a request.
@@ -171,8 +189,9 @@ impl Net {
         (state.course, path, self.begun.elapsed()).hash(&mut hasher);
         state.course = hasher.finish();
         state.writes += u64::from(is_write && !is_heartbeat(path));
-        let mut delay = |most: u64| Duration::from_micros(state.random.below(most * 1000));
-        let (before, after) = (delay(5), delay(5));
+        let most = u64::from(LATENCY.subsec_micros());
+        let mut delay = || Duration::from_micros(state.random.below(most));
+        let (before, after) = (delay(), delay());
         if is_write && let Some(left) = &mut state.dies_in {
             if *left == 0 {
                 state.dies_in = None;
@@ -200,15 +219,14 @@ impl Net {
     pub fn wires(
         self: &Arc<Self>,
         fleet: &Fleet,
-        invariants: &Arc<Invariants>,
+        observer: &Arc<impl Observer>,
     ) -> BTreeMap<String, Wire> {
         let wires = fleet.servers().map(|(name, _)| {
-            let (net, fleet, invariants) =
-                (Arc::clone(self), fleet.clone(), Arc::clone(invariants));
+            let (net, fleet, observer) = (Arc::clone(self), fleet.clone(), Arc::clone(observer));
             let wire: Wire = Arc::new(move |request| {
-                let (net, fleet, invariants) =
-                    (Arc::clone(&net), fleet.clone(), Arc::clone(&invariants));
-                Box::pin(async move { net.carry(name, &fleet, &invariants, request).await })
+                let (net, fleet, observer) =
+                    (Arc::clone(&net), fleet.clone(), Arc::clone(&observer));
+                Box::pin(async move { net.carry(name, &fleet, &*observer, request).await })
             });
             (address(name), wire)
         });
@@ -219,7 +237,7 @@ impl Net {
         self: &Arc<Self>,
         name: &'static str,
         fleet: &Fleet,
-        invariants: &Invariants,
+        observer: &dyn Observer,
         request: Request<Body>,
     ) -> Result<Response<Box<DynBody>>, Error> {
         let (parts, body) = request.into_parts();
@@ -227,6 +245,12 @@ impl Net {
         let is_write = parts.method != Method::GET;
         let what = || format!("{name} {} {}", parts.method, parts.uri);
         let (fate, before, after) = self.fate(is_write, parts.uri.path());
+        let sent = clock::monotonic();
+        if (fate != Fate::Arrives || before + after > 2 * LATENCY)
+            && !is_heartbeat(parts.uri.path())
+        {
+            observer.disturbed(name, before + after);
+        }
         let again = || Request::from_parts(parts.clone(), Body::from(body.to_vec()));
         let server = fleet.server(name);
         let epoch = server.epoch();
@@ -256,7 +280,8 @@ impl Net {
             self.note(|| format!("{} {fate:?} {}", what(), response.status()));
         }
         if is_change {
-            invariants.look(fleet);
+            let (server, path) = (name, parts.uri.path());
+            observer.written(fleet, &Write { server, path, sent });
         }
         if fate == (Fate::Dies { arrives: true }) {
             return self.die(what()).await;

@@ -1,0 +1,330 @@
+//! Steps that change the objects and overrides of an app on the hub.
+
+use std::collections::BTreeSet;
+
+use windlass_cluster::clock;
+
+use super::course::{Course, Deleted};
+use super::model::{Life, Spot};
+use super::objects::{Key, Kind, Object, PACKED_PART, PARTS};
+use super::oracle::REORDERING;
+use super::placements::{ENVS, Effect, Override, Protection};
+use crate::fleet::MEMBERS;
+use crate::net::{once_in, one_of};
+
+/// Objects that half of the apps have.
+const OPTIONAL: [&[(Kind, &str)]; 6] = [
+    &[(Kind::Claim, "data")],
+    &[(Kind::Secret, "password")],
+    &[(Kind::StatefulSet, "db")],
+    &[(Kind::Widget, "left"), (Kind::Widget, "right")],
+    &[(Kind::ConfigMap, "packed"), (Kind::ConfigMap, "packed-too")],
+    &[(Kind::Claim, "files")],
+];
+
+impl Course {
+    pub fn create_app(&mut self) {
+        let app = format!("app-{}", self.next_number());
+        let mut contents = vec![(Kind::Deployment, "web"), (Kind::ConfigMap, "config")];
+        for objects in OPTIONAL {
+            if once_in(&mut self.random, 2) {
+                contents.extend(objects);
+            }
+        }
+        if once_in(&mut self.random, 5) {
+            contents.push((
+                Kind::ConfigMap,
+                one_of(&mut self.random, &["kept", "kept-by-helm"]),
+            ));
+        }
+        let keys: Vec<Key> = contents
+            .iter()
+            .map(|(kind, name)| Key::new(&app, *kind, name))
+            .collect();
+        let kinds: BTreeSet<Kind> = keys
+            .iter()
+            .map(|key| {
+                if key.is_packed() {
+                    Kind::Envelope
+                } else {
+                    key.kind
+                }
+            })
+            .collect();
+        self.edit(&format!("creates {app}"), |model| {
+            drop(model.kinds.insert(app.clone(), kinds))
+        });
+        for key in std::iter::once(&Key::namespace(&app)).chain(&keys) {
+            self.create_object(key);
+        }
+        if once_in(&mut self.random, 2) {
+            let env = one_of(&mut self.random, &[None, Some(ENVS[0])]);
+            self.write_override(
+                &keys[0],
+                Override {
+                    effect: Effect::Replicas,
+                    env,
+                },
+            );
+        }
+        self.place(&app);
+    }
+
+    fn create_object(&mut self, key: &Key) {
+        let part = if key.is_packed() {
+            PACKED_PART
+        } else {
+            one_of(&mut self.random, &PARTS)
+        };
+        let version = self.next_number();
+        self.write_object(
+            key,
+            &Object {
+                version,
+                part,
+                ..Object::default()
+            },
+        );
+    }
+
+    pub fn write_object(&self, key: &Key, object: &Object) {
+        self.edit(&format!("applies {key}: {object:?}"), |model| {
+            model.objects.insert(key.clone(), object.clone());
+        });
+        match key.is_packed() {
+            true => self.write_envelope(&key.app),
+            false => self.fleet.apply(&key.path(), &object.manifest(key)),
+        }
+    }
+
+    fn write_envelope(&self, app: &str) {
+        let key = Key::new(app, Kind::Envelope, "parcel");
+        let mut envelope = Object {
+            part: PACKED_PART,
+            ..Object::default()
+        }
+        .manifest(&key);
+        for (key, object) in self.objects(|key| key.app == app && key.is_packed()) {
+            envelope["data"][format!("{}.yaml", key.name)] = object.manifest(&key);
+        }
+        self.fleet.apply(&key.path(), &envelope);
+    }
+
+    fn remove_object(&self, key: &Key) {
+        self.edit(&format!("deletes {key}"), |model| {
+            model.objects.remove(key);
+        });
+        match key.is_packed() {
+            true => self.write_envelope(&key.app),
+            false => self.fleet.delete(&key.path()),
+        }
+    }
+
+    /// The objects in the apps' namespaces on the hub.
+    fn objects(&self, fits: impl Fn(&Key) -> bool) -> Vec<(Key, Object)> {
+        let mut objects = self.read(|model| model.objects.clone());
+        objects.retain(|key, object| key.kind != Kind::Namespace && !object.is_lost && fits(key));
+        objects.into_iter().collect()
+    }
+
+    pub fn any_object(&mut self, fits: impl Fn(&Key) -> bool) -> Option<(Key, Object)> {
+        self.pick(self.objects(fits))
+    }
+
+    pub fn change_object(&mut self) -> Option<()> {
+        let (key, object) = self.any_object(|_| true)?;
+        let version = self.next_number();
+        self.write_object(&key, &Object { version, ..object });
+        Some(())
+    }
+
+    pub fn add_object(&mut self) -> Option<()> {
+        let (like, _) = self.any_object(|key| key.kind != Kind::StatefulSet && !key.is_kept())?;
+        let name = format!("{}-{}", like.name, self.next_number());
+        self.create_object(&Key { name, ..like });
+        Some(())
+    }
+
+    /// Deletes an object, or takes it out of its envelope. Half of the time, the user puts it back at once.
+    pub async fn delete_object(&mut self) -> Option<()> {
+        // An envelope can't be empty.
+        let (key, object) = self.any_object(|key| key.name != "packed")?;
+        self.remove_object(&key);
+        if once_in(&mut self.random, 2) {
+            self.pause().await;
+            self.write_object(&key, &object);
+        }
+        Some(())
+    }
+
+    /// Rolls out a version that renames a Deployment and a ConfigMap. A cluster may refuse its image.
+    pub async fn release(&mut self) -> Option<()> {
+        let web = self.any_object(|key| key.kind == Kind::Deployment)?;
+        let config =
+            self.any_object(|key| key.app == web.0.app && key.name.starts_with("config"))?;
+        let is_unsigned = !once_in(&mut self.random, 3);
+        if is_unsigned {
+            let member = self.any_member();
+            self.refuse_unsigned_images(member)?;
+        }
+        let version = self.next_number();
+        for (old, stem) in [(&config, "config"), (&web, "web")] {
+            let key = Key::new(&old.0.app, old.0.kind, &format!("{stem}-{version}"));
+            self.write_object(
+                &key,
+                &Object {
+                    version,
+                    is_unsigned,
+                    ..old.1
+                },
+            );
+        }
+        // As kubectl apply --prune does, the user deletes the old objects after the new ones are applied.
+        clock::sleep(2 * REORDERING).await;
+        self.remove_object(&web.0);
+        self.remove_object(&config.0);
+        Some(())
+    }
+
+    /// Gives a claim a new UID on the hub, as a restore does. Later, an override changes its storage class.
+    pub async fn recreate_claim(&mut self) -> Option<()> {
+        let (key, object) = self.any_object(|key| key.kind == Kind::Claim)?;
+        self.kill_hubs();
+        self.remove_object(&key);
+        self.write_object(&key, &object);
+        self.sleep(5000, 45_000).await;
+        if once_in(&mut self.random, 2) {
+            self.change_object();
+            self.pause().await;
+        }
+        let env = one_of(&mut self.random, &[None, Some(ENVS[0])]);
+        self.write_override(
+            &key,
+            Override {
+                effect: Effect::StorageClass,
+                env,
+            },
+        );
+        Some(())
+    }
+
+    /// Deletes a Deployment or a claim, and creates it with another immutable field.
+    pub fn replace_object(&mut self) -> Option<()> {
+        let (key, object) =
+            self.any_object(|key| matches!(key.kind, Kind::Deployment | Kind::Claim))?;
+        if once_in(&mut self.random, 2) {
+            self.kill_hubs();
+        }
+        let version = self.next_number();
+        self.remove_object(&key);
+        self.write_object(
+            &key,
+            &Object {
+                version,
+                variant: version,
+                ..object
+            },
+        );
+        Some(())
+    }
+
+    fn write_override(&self, key: &Key, rule: Override) {
+        self.edit(&format!("overrides {key}: {rule:?}"), |model| {
+            model.overrides.insert(key.clone(), rule);
+        });
+        self.fleet.apply(&Override::path(key), &rule.manifest(key));
+    }
+
+    pub fn remove_override(&self, key: &Key) {
+        self.edit(&format!("deletes the override of {key}"), |model| {
+            model.overrides.remove(key);
+        });
+        self.fleet.delete(&Override::path(key));
+    }
+
+    pub fn toggle_override(&mut self) -> Option<()> {
+        let overridden = self.read(|model| model.overrides.keys().cloned().collect());
+        if let Some(key) = self
+            .pick(overridden)
+            .filter(|_| once_in(&mut self.random, 3))
+        {
+            self.remove_override(&key);
+            return Some(());
+        }
+        let (key, _) = self.any_object(|_| true)?;
+        let effect = match key.kind {
+            Kind::Deployment if once_in(&mut self.random, 2) => Effect::Replicas,
+            _ => Effect::Delete,
+        };
+        let env = one_of(&mut self.random, &[None, Some(ENVS[0]), Some(ENVS[1])]);
+        self.write_override(&key, Override { effect, env });
+        Some(())
+    }
+
+    /// Deletes an app's Namespace on the hub, with its overrides and ResourcePlacements. Most such apps are protected.
+    pub fn delete_app(&mut self) -> Option<()> {
+        let (_, spec) = self.any_placement(|_| true)?;
+        let app = &spec.app;
+        if spec.protection == Protection::Off && !once_in(&mut self.random, 6) {
+            return None;
+        }
+        let mut deleted = Deleted::default();
+        self.edit(&format!("deletes Namespace {app}"), |model| {
+            let spots = model
+                .overrides
+                .keys()
+                .flat_map(|key| MEMBERS.map(|member| (member, key.clone())));
+            let is_pinned = |(member, key): &Spot| {
+                key.app == *app && model.effect(member, key) == Some(Effect::Replicas)
+            };
+            let pinned: Vec<Spot> = spots.filter(is_pinned).collect();
+            model.pinned.extend(pinned);
+            deleted.objects = model
+                .objects
+                .extract_if(.., |key, _| key.app == *app)
+                .collect();
+            deleted.overrides = model
+                .overrides
+                .extract_if(.., |key, _| key.app == *app)
+                .collect();
+            for placement in model.placements.values_mut() {
+                if placement.spec.app == *app
+                    && placement.spec.is_namespaced()
+                    && placement.is_live()
+                {
+                    placement.life = Life::Deleted;
+                }
+            }
+        });
+        self.fleet.delete(&Key::namespace(app).path());
+        self.deleted_apps.insert(app.clone(), deleted);
+        Some(())
+    }
+
+    /// Creates a deleted Namespace again, with its overrides and objects.
+    pub fn restore_app(&mut self) -> Option<()> {
+        let app = self.pick(self.deleted_apps.keys().cloned().collect())?;
+        let namespace = Key::namespace(&app);
+        if self.get(&namespace.path()).is_some() || self.read(|model| model.is_crd_missing) {
+            return None;
+        }
+        let mut deleted = self.deleted_apps.remove(&app)?;
+        self.edit(&format!("restores {app}"), |model| {
+            model.pinned.retain(|(_, key)| key.app != app)
+        });
+        self.write_object(&namespace, &deleted.objects.remove(&namespace)?);
+        for (key, rule) in deleted.overrides {
+            self.write_override(&key, rule);
+        }
+        for (key, object) in deleted.objects {
+            self.write_object(
+                &key,
+                &Object {
+                    is_lost: false,
+                    ..object
+                },
+            );
+        }
+        Some(())
+    }
+}

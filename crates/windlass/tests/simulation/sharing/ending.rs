@@ -1,0 +1,333 @@
+//! What must be true once the faults stop. Users first correct what no hub can correct for them.
+
+use std::time::Duration;
+
+use windlass_cluster::clock;
+use windlass_sim::text;
+
+use super::course::Course;
+use super::finding::{Class, Finding};
+use super::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
+use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, owners_of, version_of};
+use super::oracle::State;
+use super::placements::{Effect, Policy, Protection, Scope, Spec};
+use crate::fleet::{HUB, MEMBERS};
+use crate::invariants::condition;
+use crate::net::once_in;
+
+/// How long the hub may take once nothing fails any more.
+const PATIENCE: Duration = Duration::from_secs(900);
+/// How long users wait before they remove obstacles on the clusters. This gives the hub time to make a mistake.
+const HESITATION: Duration = Duration::from_secs(30);
+/// A fleet at rest writes nothing for this long.
+const REST: Duration = Duration::from_secs(65);
+
+impl Course {
+    pub async fn ending(&mut self) -> Result<(), Finding> {
+        self.finding().map_or(Ok(()), Err)?;
+        if let Some(until) = self.away_until.values().max() {
+            clock::sleep_until(*until).await;
+        }
+        // The hub gets time to act on the mistakes before users correct them.
+        self.sleep(1000, 30_000).await;
+        self.net.note(|| "nothing fails any more".to_owned());
+        self.net.heal();
+        self.correct_mistakes().await;
+        self.settle().await?;
+        if self.resolve_conflicts() {
+            self.settle().await?;
+        }
+        if once_in(&mut self.random, 2) {
+            for name in self.names(Placement::is_live) {
+                self.unprotect(&name);
+                self.delete_placement(&name);
+            }
+            self.settle().await?;
+        }
+        Ok(())
+    }
+
+    fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
+        let placements = self.read(|model| model.placements.clone()).into_iter();
+        placements
+            .filter(|(_, placement)| fits(placement))
+            .map(|(name, _)| name)
+            .collect()
+    }
+
+    fn apps(&self) -> Vec<String> {
+        self.read(|model| model.kinds.keys().cloned().collect())
+    }
+
+    async fn correct_mistakes(&mut self) {
+        self.correct_typos();
+        for member in MEMBERS {
+            self.accept_all_images(member);
+        }
+        for (key, rule) in self.read(|model| model.overrides.clone()) {
+            if rule.effect == Effect::StorageClass {
+                self.remove_override(&key);
+            }
+        }
+        for name in self.names(|placement| !placement.is_live()) {
+            self.unprotect(&name);
+        }
+        let has_invalid = |model: &Model| {
+            model
+                .live()
+                .any(|(_, placement)| model.is_invalid(placement))
+        };
+        if self.read(|model| has_invalid(model) && model.is_crd_missing) {
+            self.install_crd().await;
+        }
+        if self.read(has_invalid) {
+            self.restart_with(Flags::Default);
+        }
+    }
+
+    /// Returns whether there was a conflict.
+    fn resolve_conflicts(&self) -> bool {
+        let mut found = false;
+        for app in self.apps() {
+            while let Some((one, other)) = self.read(|model| model.conflict(&app)) {
+                found = true;
+                if self.read(|model| model.placements[&other].is_protected()) {
+                    self.unprotect(&other);
+                } else {
+                    self.unprotect(&one);
+                    self.delete_placement(&one);
+                }
+            }
+        }
+        found
+    }
+
+    /// Places an app's Namespace on the clusters where a ResourcePlacement needs it and no placement provides it.
+    fn provide_namespace(&mut self, app: &str) {
+        let clusters: Vec<&str> = self.read(|model| {
+            let stays = model.demands().stays;
+            let needs = |member: &str| {
+                model.live().any(|(_, placement)| {
+                    let may_be_there = placement.targets[member].selected != Selected::No
+                        || placement.spec.protection == Protection::All;
+                    placement.spec.app == app && placement.spec.is_namespaced() && may_be_there
+                })
+            };
+            let has = |member| stays.get(&(member, Key::namespace(app))) == Some(&Reason::Wanted);
+            MEMBERS
+                .into_iter()
+                .filter(|member| needs(member) && !has(*member))
+                .collect()
+        });
+        if !clusters.is_empty() {
+            self.create_placement(Spec {
+                app: app.to_owned(),
+                scope: Scope::NamespaceOnly,
+                policy: Policy::Fixed(clusters),
+                protection: Protection::Off,
+                max_unavailable: 1,
+            });
+        }
+    }
+
+    /// Waits until the fleet is as users want it, and then until it writes nothing.
+    async fn settle(&mut self) -> Result<(), Finding> {
+        for app in self.apps() {
+            self.provide_namespace(&app);
+        }
+        let begun = clock::monotonic();
+        let mut quiet = (self.net.writes(), begun);
+        loop {
+            clock::sleep(Duration::from_secs(5)).await;
+            self.finding().map_or(Ok(()), Err)?;
+            if begun.elapsed() > HESITATION {
+                self.remove_obstacles();
+            }
+            if self.net.writes() != quiet.0 {
+                quiet = (self.net.writes(), clock::monotonic());
+            }
+            let lacks = self.apps().iter().find_map(|app| self.lacks(app));
+            if lacks.is_none() && quiet.1.elapsed() >= REST {
+                return Ok(());
+            }
+            if begun.elapsed() > PATIENCE {
+                return Err(lacks.unwrap_or_else(|| {
+                    Finding::new(Class::Other, "the hub does not stop writing".to_owned())
+                }));
+            }
+        }
+    }
+
+    /// Deletes objects on the clusters that the hub must not delete, and that keep it from finishing.
+    fn remove_obstacles(&self) {
+        let state = &mut *self.oracle.state();
+        let model = &state.model;
+        let stays = model.demands().stays;
+        let obstacles = state.seen.extract_if(.., |spot, seen| {
+            let (member, key) = spot;
+            let is_unowned =
+                key.kind != Kind::Namespace && !key.is_kept() && owners_of(&seen.object).is_empty();
+            let was_orphaned = model.placements.values().any(|placement| {
+                placement.life == Life::Orphaned && placement.targets[member].ever.contains(key)
+            });
+            let holds_namespace = (key.is_foreign() || is_unowned && was_orphaned)
+                && stays.get(&(*member, Key::namespace(&key.app))) != Some(&Reason::Wanted);
+            let wanted = model
+                .objects
+                .get(key)
+                .filter(|_| model.anybody_may_want(spot));
+            let fields = wanted.zip(immutable_field_of(&seen.object));
+            holds_namespace
+                || fields.is_some_and(|(object, field)| object.immutable_field() != field)
+        });
+        for ((member, key), _) in obstacles {
+            self.net.note(|| format!("USER deletes {key} on {member}"));
+            self.delete_on(member, &key.path());
+        }
+    }
+
+    /// The first thing about an app that is not as users want it.
+    fn lacks(&self, app: &str) -> Option<Finding> {
+        let state = &*self.oracle.state();
+        // A conflict can hold up the rollouts of both placements, so nothing else is certain until users resolve it.
+        if state.model.conflict(app).is_some() {
+            return None;
+        }
+        let mut placements = state
+            .model
+            .placements
+            .iter()
+            .filter(|(_, placement)| placement.spec.app == app);
+        let unfinished =
+            placements.find_map(|(name, placement)| self.unfinished(state, name, placement));
+        unfinished
+            .or_else(|| missing(state, app))
+            .or_else(|| left_over(state, app))
+    }
+
+    fn unfinished(&self, state: &State, name: &str, placement: &Placement) -> Option<Finding> {
+        let (spec, found) = (&placement.spec, self.get(&placement.spec.path(name)));
+        let finding = |what: &str| {
+            let conditions = found
+                .as_ref()
+                .and_then(|found| found["status"]["conditions"].as_array());
+            let conditions = conditions.into_iter().flatten();
+            let problems = conditions
+                .filter(|one| one["status"] != "True" || text(one, "/type").ends_with("Deleting"));
+            let messages: Vec<&str> = problems.map(|one| text(one, "/message")).take(2).collect();
+            Finding::new(
+                class_of_wait(state, name, placement),
+                format!("{name} {what}: {messages:?}"),
+            )
+        };
+        if !placement.is_live() {
+            return found.is_some().then(|| finding("is still being deleted"));
+        }
+        let mut targets = placement.targets.iter();
+        if let Some((member, _)) = targets.find(|(member, target)| {
+            target.evicted == Some(Selected::No) && self.has_binding(name, member)
+        }) {
+            return Some(finding(&format!("is still being drained from {member}")));
+        }
+        let has_cluster = placement
+            .targets
+            .values()
+            .any(|target| target.selected == Selected::Yes);
+        let has_objects = state.model.has_app(&spec.app) || placement.is_protected();
+        let available = format!("{}Available", spec.kind());
+        let is_available = found
+            .as_ref()
+            .is_some_and(|found| condition(&found["status"], &available) == "True");
+        (has_cluster && has_objects && !is_available).then(|| finding("is not available"))
+    }
+
+    /// `windlass drain` waits until this is false.
+    fn has_binding(&self, placement: &str, member: &str) -> bool {
+        let bindings = self
+            .fleet
+            .server(HUB)
+            .objects("clusterresourcebindings.placement.kubernetes-fleet.io");
+        bindings.iter().any(|binding| {
+            binding["metadata"]["labels"]["kubernetes-fleet.io/parent-CRP"] == placement
+                && binding["spec"]["targetCluster"] == member
+        })
+    }
+}
+
+/// Why a placement does not finish, judging by the Namespace of its app on the clusters.
+fn class_of_wait(state: &State, name: &str, placement: &Placement) -> Class {
+    let app = &placement.spec.app;
+    let classes = MEMBERS.into_iter().filter_map(|member| {
+        let spot = (member, Key::namespace(app));
+        let owners = owners_of(&state.seen.get(&spot)?.object);
+        let has = |fits: fn(&Key) -> bool| {
+            state
+                .seen
+                .keys()
+                .any(|(of, key)| *of == member && key.app == *app && fits(key))
+        };
+        let wanting: Vec<&str> = state
+            .model
+            .live()
+            .filter(|(_, other)| state.model.may_want(other, &spot))
+            .map(|(name, _)| &**name)
+            .collect();
+        let is_owner = owners.contains(&name);
+        if is_owner && has(Key::is_stateful_claim) && !has(|key| key.kind == Kind::StatefulSet) {
+            Some(Class::StatefulSetNeverReturns)
+        } else if !is_owner
+            && wanting.contains(&name)
+            && owners.iter().any(|owner| wanting.contains(owner))
+        {
+            Some(Class::TwoAddonsOneNamespace)
+        } else {
+            (is_owner && !placement.is_live() && !wanting.is_empty())
+                .then_some(Class::RenameDeletes)
+        }
+    });
+    classes.min().unwrap_or(Class::Other)
+}
+
+/// A wanted object that a cluster lacks, or has with other content.
+fn missing(state: &State, app: &str) -> Option<Finding> {
+    let wants = state.model.demands().wants;
+    let mut wants = wants.iter().filter(|((_, (_, key)), _)| key.app == app);
+    wants.find_map(|((name, spot), version)| {
+        let (member, key) = spot;
+        let is_overridden = state.model.effect(member, key) == Some(Effect::Replicas);
+        let problem = match state.seen.get(spot).map(|seen| &*seen.object) {
+            None => "is missing",
+            Some(object) if version_of(object) != *version => "has another version",
+            Some(object)
+                if (object["spec"]["replicas"] == OVERRIDDEN_REPLICAS) != is_overridden =>
+            {
+                "has other replicas"
+            }
+            Some(_) => return None,
+        };
+        let class = class_of_wait(state, name, &state.model.placements[name]);
+        Some(Finding::new(
+            class,
+            format!("{key} of {name} {problem} on {member}"),
+        ))
+    })
+}
+
+/// An object on a cluster that has no reason to be there. A Namespace stays with its contents.
+fn left_over(state: &State, app: &str) -> Option<Finding> {
+    let spots = || {
+        state
+            .seen
+            .keys()
+            .filter(|(_, key)| key.app == app && !key.is_foreign())
+    };
+    let may_stay = |spot: &Spot| match spot.1.kind {
+        Kind::Namespace => spots().any(|other| other.0 == spot.0 && state.model.may_stay(other)),
+        _ => state.model.may_stay(spot),
+    };
+    let (member, key) = spots().find(|spot| !may_stay(spot))?;
+    Some(Finding::new(
+        Class::Other,
+        format!("{key} is still on {member}, although nobody wants it"),
+    ))
+}

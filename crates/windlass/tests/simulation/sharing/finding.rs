@@ -1,0 +1,57 @@
+//! Violations, and the known ways to lose an app that they belong to.
+
+use std::fmt;
+
+/// A way to lose an app. `docs/simulated-clusters.md` says which observation leads to each class.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Class {
+    RenameDeletes,
+    StaleRemoval,
+    StatefulSetNeverReturns,
+    FlagDeletesClaims,
+    RestoredClaimDeleted,
+    PruneAfterRefusal,
+    HubCrdDeleted,
+    CascadeOrphan,
+    NamespaceTakesOwnedObjects,
+    ProtectedLosesOverrides,
+    TwoAddonsOneNamespace,
+    Other,
+}
+
+impl Class {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::RenameDeletes => "rename-deletes",
+            Self::StaleRemoval => "stale-removal",
+            Self::StatefulSetNeverReturns => "statefulset-never-returns",
+            Self::FlagDeletesClaims => "flag-deletes-claims",
+            Self::RestoredClaimDeleted => "restored-claim-deleted",
+            Self::PruneAfterRefusal => "prune-after-refusal",
+            Self::HubCrdDeleted => "hub-crd-deleted",
+            Self::CascadeOrphan => "cascade-orphan",
+            Self::NamespaceTakesOwnedObjects => "namespace-takes-owned-objects",
+            Self::ProtectedLosesOverrides => "protected-loses-overrides",
+            Self::TwoAddonsOneNamespace => "two-addons-one-namespace",
+            Self::Other => "other",
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    pub class: Class,
+    text: String,
+}
+
+impl Finding {
+    pub fn new(class: Class, text: String) -> Self {
+        Self { class, text }
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "[{}] {}", self.class.name(), self.text)
+    }
+}

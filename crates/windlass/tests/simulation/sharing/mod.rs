@@ -1,0 +1,84 @@
+//! Placements that share objects, and users who rearrange them and make mistakes. An oracle judges every deletion on a
+//! cluster against a model of what the users asked for. The oracle shares no code with the hub.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `objects`, `placements` | what users write, and its manifests |
+//! | `model` | what users want on each cluster, and what must stay there |
+//! | `finding`, `outages`, `oracle` | judge deletions while the course runs |
+//! | `course`, `apps`, `rearrange`, `operate` | what users do, and what fails |
+//! | `ending` | what must be true once the faults stop |
+
+mod apps;
+mod course;
+mod ending;
+mod finding;
+mod model;
+mod objects;
+mod operate;
+mod oracle;
+mod outages;
+mod placements;
+mod rearrange;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use self::finding::{Class, Finding};
+use crate::fleet::Template;
+use crate::{AfterFailure, alone, assert_no_failures, note_panics, number, run_seeds};
+
+/// The default number of seeds.
+const SEEDS: u64 = 16;
+/// A seed that runs first, so that what a process creates only once belongs to no other seed.
+const WARM_UP: u64 = 0;
+
+/// Returns a hash of all requests, and the first violation.
+fn run(seed: u64, template: &Arc<Template>, is_loud: bool) -> (u64, Option<Finding>) {
+    let template = Arc::clone(template);
+    let played = alone(async move || Ok(course::play(&template, seed, is_loud).await));
+    played.unwrap_or_else(|why| (0, Some(Finding::new(Class::Other, why))))
+}
+
+/// Runs the seeds that the environment asks for.
+fn failures(template: &Arc<Template>, after: AfterFailure) -> BTreeMap<u64, Finding> {
+    note_panics();
+    run(WARM_UP, template, false);
+    match number("WINDLASS_SEED") {
+        Some(seed) => {
+            let (_, finding) = run(seed, template, true);
+            finding.map(|found| (seed, found)).into_iter().collect()
+        }
+        None => run_seeds(SEEDS, after, |seed| run(seed, template, false).1),
+    }
+}
+
+#[test]
+fn no_course_of_events_deletes_what_is_wanted() {
+    let template = Arc::new(Template::new());
+    assert_no_failures(&failures(&template, AfterFailure::Stop));
+}
+
+#[test]
+fn a_seed_runs_the_same_way_every_time() {
+    let template = Arc::new(Template::new());
+    let [_, first, second] = [(); 3].map(|()| run(WARM_UP, &template, false));
+    assert_eq!(first, second);
+}
+
+/// Counts the seeds by the class of their first violation.
+#[test]
+#[ignore = "it only reports: hack/simulate --survey runs it"]
+fn survey() {
+    let failures = failures(&Arc::new(Template::new()), AfterFailure::GoOn);
+    let mut classes = BTreeMap::<Class, Vec<u64>>::new();
+    for (seed, finding) in &failures {
+        println!("WINDLASS_SEED={seed}: {finding}");
+        classes.entry(finding.class).or_default().push(*seed);
+    }
+    println!("\n{:<30} {:>5}  first seeds", "class", "seeds");
+    for (class, seeds) in classes {
+        let first = &seeds[..seeds.len().min(5)];
+        println!("{:<30} {:>5}  {first:?}", class.name(), seeds.len());
+    }
+}

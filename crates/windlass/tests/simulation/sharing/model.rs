@@ -1,0 +1,391 @@
+//! What users asked for, and what follows from it for each cluster.
+//!
+//! Some outcomes depend on what the hub saw first. For example, a placement that is created together with a taint may
+//! or may not get the cluster. The model then demands neither outcome.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_cluster::clock::{self, Instant};
+
+use super::objects::{Key, Kind, Object, PACKED_PART};
+use super::placements::{Effect, Override, Policy, Protection, Scope, Spec};
+use crate::fleet::MEMBERS;
+
+/// An object on a cluster.
+pub type Spot = (&'static str, Key);
+
+/// The hub's flags that exclude kinds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Flags {
+    #[default]
+    Default,
+    EnableWorkload,
+    SkipSecrets,
+    AllowFewKinds,
+}
+
+impl Flags {
+    pub fn excludes(self, kind: Kind) -> bool {
+        match self {
+            Self::Default => false,
+            Self::EnableWorkload => kind == Kind::Claim,
+            Self::SkipSecrets => kind == Kind::Secret,
+            Self::AllowFewKinds => {
+                !matches!(kind, Kind::Namespace | Kind::ConfigMap | Kind::Deployment)
+            }
+        }
+    }
+
+    pub fn excludes_object(self, key: &Key) -> bool {
+        self.excludes(key.kind) || key.is_packed() && self.excludes(Kind::Envelope)
+    }
+}
+
+/// Whether a placement selects a cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Selected {
+    #[default]
+    No,
+    Maybe,
+    Yes,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Life {
+    Live,
+    Deleted,
+    /// Deleted with `--cascade=orphan`.
+    Orphaned,
+}
+
+/// Why an object must stay on a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reason {
+    Wanted,
+    Protected,
+    Orphaned,
+    KindDeleted,
+    Excluded,
+}
+
+/// An object that a placement selects for a cluster, or still holds there.
+#[derive(Clone, Copy, Debug)]
+pub struct Entry {
+    pub since: Instant,
+    /// The placement has delivered it. The hub can only hold what it has seen.
+    pub is_delivered: bool,
+}
+
+/// A placement's relation to one cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Target {
+    pub selected: Selected,
+    /// The hub has acted on the selection, so a taint or another label no longer changes it.
+    pub is_bound: bool,
+    /// What is left of the selection after an eviction, until the cluster is uncordoned.
+    pub evicted: Option<Selected>,
+    pub entries: BTreeMap<Key, Entry>,
+    /// Everything that the placement may ever have delivered.
+    pub ever: BTreeSet<Key>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Placement {
+    pub spec: Spec,
+    pub life: Life,
+    pub targets: BTreeMap<&'static str, Target>,
+}
+
+impl Placement {
+    pub fn new(spec: Spec) -> Self {
+        let targets = MEMBERS.map(|member| (member, Target::default())).into();
+        Self {
+            spec,
+            life: Life::Live,
+            targets,
+        }
+    }
+
+    pub fn is_live(&self) -> bool {
+        self.life == Life::Live
+    }
+
+    pub fn is_protected(&self) -> bool {
+        self.spec.protection != Protection::Off
+    }
+
+    /// The hub selects clusters again for a new policy, so earlier selections no longer bind it.
+    pub fn set_policy(&mut self, policy: Policy) {
+        self.spec.policy = policy;
+        for target in self.targets.values_mut() {
+            target.is_bound = false;
+            target
+                .entries
+                .values_mut()
+                .for_each(|entry| entry.since = clock::monotonic());
+        }
+    }
+
+    fn selects(&self, key: &Key, part: &str) -> bool {
+        let is_namespace = key.kind == Kind::Namespace;
+        key.app == self.spec.app
+            && match &self.spec.scope {
+                Scope::Whole => true,
+                Scope::NamespaceOnly => is_namespace,
+                Scope::Parts(parts) => !is_namespace && parts.contains(part),
+            }
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Cluster {
+    /// All values that its label `env` has had. The last one is current.
+    pub envs: Vec<&'static str>,
+    pub is_tainted: bool,
+    /// An admission policy refuses unsigned images.
+    pub refuses: bool,
+}
+
+/// What the model demands at one moment.
+#[derive(Debug, Default)]
+pub struct Demands {
+    /// The objects that each placement wants, with their versions.
+    pub wants: BTreeMap<(String, Spot), u64>,
+    pub stays: BTreeMap<Spot, Reason>,
+}
+
+#[derive(Debug, Default)]
+pub struct Model {
+    pub objects: BTreeMap<Key, Object>,
+    /// The kinds that the ResourcePlacements of each app name.
+    pub kinds: BTreeMap<String, BTreeSet<Kind>>,
+    pub overrides: BTreeMap<Key, Override>,
+    /// Deleted placements stay here. No name is used twice.
+    pub placements: BTreeMap<String, Placement>,
+    pub clusters: BTreeMap<&'static str, Cluster>,
+    pub flags: Flags,
+    pub is_crd_missing: bool,
+    pub was_crd_deleted: bool,
+    /// Deployments whose override was deleted together with their Namespace. Protection must keep its effect.
+    pub pinned: BTreeSet<Spot>,
+}
+
+impl Model {
+    pub fn live(&self) -> impl Iterator<Item = (&String, &Placement)> {
+        self.placements
+            .iter()
+            .filter(|(_, placement)| placement.is_live())
+    }
+
+    pub fn placement(&mut self, name: &str) -> &mut Placement {
+        self.placements.get_mut(name).unwrap()
+    }
+
+    pub fn cluster(&mut self, member: &'static str) -> &mut Cluster {
+        self.clusters.entry(member).or_default()
+    }
+
+    /// Whether the app's Namespace exists on the hub.
+    pub fn has_app(&self, app: &str) -> bool {
+        self.objects.contains_key(&Key::namespace(app))
+    }
+
+    pub fn effect(&self, member: &str, key: &Key) -> Option<Effect> {
+        let rule = self.overrides.get(key)?;
+        let matches = rule.env.is_none() || rule.env.as_ref() == self.clusters[member].envs.last();
+        matches.then_some(rule.effect)
+    }
+
+    /// Whether a selector names a kind that the hub can't place. The placement then has no current selection.
+    pub fn is_invalid(&self, placement: &Placement) -> bool {
+        let is_missing = |kind: &Kind| {
+            self.flags.excludes(*kind) || *kind == Kind::Widget && self.is_crd_missing
+        };
+        placement.spec.is_namespaced() && self.kinds[&placement.spec.app].iter().any(is_missing)
+    }
+
+    /// What the selectors match, whatever the flags and overrides say.
+    fn matched<'a>(&'a self, placement: &'a Placement) -> impl Iterator<Item = &'a Key> {
+        let objects = self.objects.iter();
+        objects
+            .filter(|(key, object)| placement.selects(key, object.part))
+            .map(|(key, _)| key)
+    }
+
+    /// Whether a placement asks for an object on a cluster, whatever the flags say. It may not have the cluster.
+    pub fn may_want(&self, placement: &Placement, (member, key): &Spot) -> bool {
+        let object = self.objects.get(key);
+        placement.is_live()
+            && placement.targets[member].selected != Selected::No
+            && object.is_some_and(|object| placement.selects(key, object.part))
+            && self.effect(member, key) != Some(Effect::Delete)
+    }
+
+    pub fn anybody_may_want(&self, spot: &Spot) -> bool {
+        self.live()
+            .any(|(_, placement)| self.may_want(placement, spot))
+    }
+
+    fn selected(&self, placement: &Placement, member: &str) -> Selected {
+        let (target, cluster) = (&placement.targets[member], &self.clusters[member]);
+        match (&placement.spec.policy, target.evicted) {
+            (_, Some(left)) => left,
+            (Policy::Fixed(names), _) if names.contains(&member) => Selected::Yes,
+            (Policy::Fixed(_), _) => Selected::No,
+            // Affinity and taints only count when the hub selects a cluster.
+            (Policy::All(_), _) if target.is_bound => Selected::Yes,
+            (Policy::All(Some(env)), _) if !cluster.envs.contains(env) => Selected::No,
+            (Policy::All(Some(env)), _) if cluster.envs.last() != Some(env) => Selected::Maybe,
+            (Policy::All(_), _) if cluster.is_tainted => Selected::Maybe,
+            (Policy::All(_), _) => Selected::Yes,
+        }
+    }
+
+    /// Whether a placement keeps an object that it has delivered and no longer selects.
+    fn holds(&self, placement: &Placement, spot: &Spot) -> bool {
+        let (member, key) = spot;
+        let target = &placement.targets[member];
+        // The other placement may take the object over, and then decides about it.
+        if self.anybody_may_want(spot) {
+            return false;
+        }
+        match (placement.life, placement.spec.protection) {
+            (Life::Orphaned, _) => true,
+            (_, Protection::Off) => false,
+            (Life::Deleted, _) => true,
+            (_, Protection::All) => target.evicted.is_none(),
+            (_, Protection::True) => {
+                let left_envelope = key.is_packed()
+                    && self.has_app(&key.app)
+                    && placement.selects(key, PACKED_PART);
+                target.selected == Selected::Yes
+                    && !left_envelope
+                    && self.effect(member, key) != Some(Effect::Delete)
+            }
+        }
+    }
+
+    fn asks_for(&self, placement: &Placement, spot: &Spot) -> bool {
+        placement.targets[spot.0].selected == Selected::Yes && self.may_want(placement, spot)
+    }
+
+    /// Updates what follows from a change.
+    pub fn refresh(&mut self) {
+        let names: Vec<String> = self.placements.keys().cloned().collect();
+        let pairs = || {
+            names
+                .iter()
+                .flat_map(|name| MEMBERS.map(|member| (name, member)))
+        };
+        for (name, member) in pairs() {
+            let selected = self.selected(&self.placements[name], member);
+            let target = self.placement(name).targets.get_mut(member).unwrap();
+            target.selected = selected;
+            target.is_bound &= selected == Selected::Yes;
+        }
+        for (name, member) in pairs() {
+            let target = self.refreshed(&self.placements[name], member);
+            self.placement(name).targets.insert(member, target);
+        }
+    }
+
+    fn refreshed(&self, placement: &Placement, member: &'static str) -> Target {
+        let mut target = placement.targets[member].clone();
+        target.entries.retain(|key, entry| {
+            let spot = (member, key.clone());
+            self.asks_for(placement, &spot) || entry.is_delivered && self.holds(placement, &spot)
+        });
+        if placement.is_live() && target.selected != Selected::No {
+            for key in self.matched(placement) {
+                target.ever.insert(key.clone());
+                if self.asks_for(placement, &(member, key.clone())) {
+                    let entry = Entry {
+                        since: clock::monotonic(),
+                        is_delivered: false,
+                    };
+                    target.entries.entry(key.clone()).or_insert(entry);
+                }
+            }
+        }
+        target
+    }
+
+    fn reason(&self, placement: &Placement, spot: &Spot) -> Reason {
+        let key = &spot.1;
+        if placement.life == Life::Orphaned {
+            Reason::Orphaned
+        } else if !self.asks_for(placement, spot) {
+            Reason::Protected
+        } else if self.objects[key].is_lost {
+            Reason::KindDeleted
+        } else if self.flags.excludes_object(key) || self.is_invalid(placement) {
+            Reason::Excluded
+        } else {
+            Reason::Wanted
+        }
+    }
+
+    pub fn demands(&self) -> Demands {
+        let mut demands = Demands::default();
+        for (name, placement) in &self.placements {
+            for (member, target) in &placement.targets {
+                for (key, entry) in &target.entries {
+                    let spot = (*member, key.clone());
+                    let reason = self.reason(placement, &spot);
+                    if reason == Reason::Wanted {
+                        demands
+                            .wants
+                            .insert((name.clone(), spot.clone()), self.objects[key].version);
+                    }
+                    if reason == Reason::Wanted || entry.is_delivered {
+                        let strongest = demands.stays.entry(spot).or_insert(reason);
+                        *strongest = reason.min(*strongest);
+                    }
+                }
+            }
+        }
+        demands
+    }
+
+    /// Whether an object that nobody wants has a reason to stay on a cluster.
+    pub fn may_stay(&self, spot: &Spot) -> bool {
+        let (member, key) = spot;
+        let is_unplaceable =
+            self.flags.excludes_object(key) || key.kind == Kind::Widget && self.was_crd_deleted;
+        let keeps = |placement: &Placement| {
+            let target = &placement.targets[member];
+            let is_selected = target.selected != Selected::No;
+            target.ever.contains(key)
+                && match (placement.life, placement.spec.protection) {
+                    (Life::Orphaned, _) => true,
+                    (Life::Deleted, _) => false,
+                    (_, Protection::All) => target.evicted != Some(Selected::No),
+                    (_, Protection::True) => is_selected,
+                    (_, Protection::Off) => is_selected && is_unplaceable,
+                }
+        };
+        key.is_kept()
+            || key.is_stateful_claim()
+            || self.anybody_may_want(spot)
+            || self.placements.values().any(keeps)
+    }
+
+    /// Two placements of an app that may both claim an object other than the Namespace.
+    pub fn conflict(&self, app: &str) -> Option<(String, String)> {
+        let of_app = || {
+            self.live()
+                .filter(|(_, placement)| placement.spec.app == app)
+        };
+        let pairs = of_app().flat_map(|one| of_app().map(move |other| (one, other)));
+        let mut pairs = pairs.filter(|(one, other)| one.0 != other.0);
+        let found = pairs.find(|((_, one), (_, other))| {
+            let keys = self.matched(one).filter(|key| key.kind != Kind::Namespace);
+            let mut spots = keys.flat_map(|key| MEMBERS.map(|member| (member, key.clone())));
+            spots.any(|spot| {
+                let may_hold = other.is_protected() && other.targets[spot.0].ever.contains(&spot.1);
+                self.may_want(one, &spot) && (may_hold || self.may_want(other, &spot))
+            })
+        });
+        found.map(|(one, other)| (one.0.clone(), other.0.clone()))
+    }
+}

@@ -1,0 +1,269 @@
+//! The objects of an app, and their manifests.
+
+use std::fmt;
+
+use serde_json::{Value, json};
+use windlass_sim::text;
+
+pub const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
+pub const WIDGET_CRD: &str =
+    "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com";
+/// The values of the label `part`, by which ResourcePlacements select objects.
+pub const PARTS: [&str; 2] = ["front", "back"];
+/// The part that an app's envelope belongs to.
+pub const PACKED_PART: &str = "back";
+/// The number of replicas that an override sets.
+pub const OVERRIDDEN_REPLICAS: u64 = 3;
+const VERSION: &str = "example.com/version";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    Namespace,
+    Claim,
+    Secret,
+    ConfigMap,
+    Deployment,
+    StatefulSet,
+    Widget,
+    Envelope,
+}
+
+impl Kind {
+    /// The kinds that reach clusters.
+    pub const PLACED: [Self; 7] = [
+        Self::Namespace,
+        Self::Claim,
+        Self::Secret,
+        Self::ConfigMap,
+        Self::Deployment,
+        Self::StatefulSet,
+        Self::Widget,
+    ];
+
+    /// Group, version and kind.
+    fn names(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::Namespace => ("", "v1", "Namespace"),
+            Self::Claim => ("", "v1", "PersistentVolumeClaim"),
+            Self::Secret => ("", "v1", "Secret"),
+            Self::ConfigMap => ("", "v1", "ConfigMap"),
+            Self::Deployment => ("apps", "v1", "Deployment"),
+            Self::StatefulSet => ("apps", "v1", "StatefulSet"),
+            Self::Widget => ("example.com", "v1", "Widget"),
+            Self::Envelope => (
+                "placement.kubernetes-fleet.io",
+                "v1beta1",
+                "ResourceEnvelope",
+            ),
+        }
+    }
+
+    fn api_version(self) -> String {
+        match self.names() {
+            ("", version, _) => version.to_owned(),
+            (group, version, _) => format!("{group}/{version}"),
+        }
+    }
+
+    fn plural(self) -> String {
+        format!("{}s", self.names().2.to_lowercase())
+    }
+
+    /// The name under which a simulated server stores the objects.
+    pub fn resource(self) -> String {
+        match self.names().0 {
+            "" => self.plural(),
+            group => format!("{}.{group}", self.plural()),
+        }
+    }
+
+    /// A resource selector for all objects of the kind.
+    pub fn selector(self) -> Value {
+        let (group, version, kind) = self.names();
+        json!({ "group": group, "version": version, "kind": kind })
+    }
+}
+
+/// Identifies an object. An app is a namespace. The start of a name says which role the object has.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Key {
+    pub app: String,
+    pub kind: Kind,
+    pub name: String,
+}
+
+impl Key {
+    pub fn new(app: &str, kind: Kind, name: &str) -> Self {
+        let (app, name) = (app.to_owned(), name.to_owned());
+        Self { app, kind, name }
+    }
+
+    pub fn namespace(app: &str) -> Self {
+        Self::new(app, Kind::Namespace, app)
+    }
+
+    /// The key of an object on a cluster, if it is in an app and the cluster did not create it for every namespace.
+    pub fn of(kind: Kind, object: &Value) -> Option<Self> {
+        let name = text(object, "/metadata/name");
+        let app = match kind {
+            Kind::Namespace => name,
+            _ => text(object, "/metadata/namespace"),
+        };
+        (app.starts_with("app-") && name != "kube-root-ca.crt").then(|| Self::new(app, kind, name))
+    }
+
+    pub fn path(&self) -> String {
+        let root = if self.kind.names().0.is_empty() {
+            "api"
+        } else {
+            "apis"
+        };
+        let namespace = format!(
+            "/{root}/{}/namespaces/{}",
+            self.kind.api_version(),
+            self.app
+        );
+        match self.kind {
+            Kind::Namespace => namespace,
+            kind => format!("{namespace}/{}/{}", kind.plural(), self.name),
+        }
+    }
+
+    /// Whether the object is in its app's envelope.
+    pub fn is_packed(&self) -> bool {
+        self.name.starts_with("packed")
+    }
+
+    /// Whether the object has an annotation that keeps it on the clusters.
+    pub fn is_kept(&self) -> bool {
+        self.name.starts_with("kept")
+    }
+
+    /// Whether somebody else created the object on a cluster.
+    pub fn is_foreign(&self) -> bool {
+        self.name.starts_with("foreign")
+    }
+
+    /// Whether a StatefulSet created the object on a cluster.
+    pub fn is_stateful_claim(&self) -> bool {
+        self.name.starts_with("volume-")
+    }
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind {
+            Kind::Namespace => write!(f, "Namespace {}", self.app),
+            kind => write!(f, "{} {}/{}", kind.names().2, self.app, self.name),
+        }
+    }
+}
+
+/// The content of an object on the hub.
+#[derive(Clone, Debug, Default)]
+pub struct Object {
+    pub version: u64,
+    pub part: &'static str,
+    /// The value of an immutable field: a claim's storage class, or a label in a Deployment's selector.
+    pub variant: u64,
+    /// Clusters with an admission policy refuse its image.
+    pub is_unsigned: bool,
+    /// It was deleted together with its CustomResourceDefinition.
+    pub is_lost: bool,
+}
+
+impl Object {
+    pub fn immutable_field(&self) -> String {
+        format!("variant-{}", self.variant)
+    }
+
+    pub fn manifest(&self, key: &Key) -> Value {
+        let mut manifest = match key.kind {
+            Kind::Namespace | Kind::Envelope => json!({}),
+            Kind::Claim => json!({ "spec": claim_spec(&self.immutable_field()) }),
+            Kind::Secret => json!({ "data": { "password": "c2VjcmV0" } }),
+            Kind::ConfigMap => json!({ "data": { "version": self.version.to_string() } }),
+            Kind::Deployment | Kind::StatefulSet => json!({ "spec": self.workload_spec(key) }),
+            Kind::Widget => json!({ "spec": { "version": self.version } }),
+        };
+        manifest["apiVersion"] = json!(key.kind.api_version());
+        manifest["kind"] = json!(key.kind.names().2);
+        manifest["metadata"] = json!({ "name": key.name, "labels": { "part": self.part },
+            "annotations": { VERSION: self.version.to_string() } });
+        if key.kind != Kind::Namespace {
+            manifest["metadata"]["namespace"] = json!(key.app);
+        }
+        let annotations = &mut manifest["metadata"]["annotations"];
+        match &*key.name {
+            "kept" => annotations["windlass.dev/keep"] = json!("true"),
+            "kept-by-helm" => annotations["helm.sh/resource-policy"] = json!("keep"),
+            _ => {}
+        }
+        manifest
+    }
+
+    fn workload_spec(&self, key: &Key) -> Value {
+        let labels = json!({ "app": key.name, "variant": self.immutable_field() });
+        let image = if self.is_unsigned {
+            "unsigned"
+        } else {
+            "signed"
+        };
+        let container = json!({ "name": "c", "image": format!("{image}:{}", self.version) });
+        let mut spec = json!({ "replicas": 1, "selector": { "matchLabels": labels },
+            "template": { "metadata": { "labels": labels }, "spec": { "containers": [container] } } });
+        if key.kind == Kind::StatefulSet {
+            spec["serviceName"] = json!(key.name);
+            spec["volumeClaimTemplates"] =
+                json!([{ "metadata": { "name": "volume" }, "spec": claim_spec("standard") }]);
+        }
+        spec
+    }
+}
+
+pub fn claim_spec(class: &str) -> Value {
+    json!({ "accessModes": ["ReadWriteOnce"], "storageClassName": class,
+        "resources": { "requests": { "storage": "1Gi" } } })
+}
+
+pub fn widget_crd() -> Value {
+    let schema = json!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true });
+    json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": { "name": "widgets.example.com" },
+        "spec": { "group": "example.com", "scope": "Namespaced", "names": { "kind": "Widget", "plural": "widgets" },
+            "versions": [{ "name": "v1", "served": true, "storage": true, "schema": { "openAPIV3Schema": schema } }] } })
+}
+
+/// The [`Object::version`] of an object on a cluster.
+pub fn version_of(object: &Value) -> u64 {
+    let version = object["metadata"]["annotations"][VERSION].as_str();
+    version
+        .and_then(|text| text.parse().ok())
+        .unwrap_or_default()
+}
+
+/// The [`Object::immutable_field`] of an object on a cluster, if its kind has one.
+pub fn immutable_field_of(object: &Value) -> Option<&str> {
+    let spec = &object["spec"];
+    let variant = &spec["selector"]["matchLabels"]["variant"];
+    spec["storageClassName"].as_str().or(variant.as_str())
+}
+
+/// Whether all Pods of a workload run its current template.
+pub fn is_available(workload: &Value) -> bool {
+    let (status, replicas) = (&workload["status"], &workload["spec"]["replicas"]);
+    status["observedGeneration"] == workload["metadata"]["generation"]
+        && status["availableReplicas"] == *replicas
+        && status["unavailableReplicas"].is_null()
+}
+
+/// The placements that an object on a cluster names as its owners.
+pub fn owners_of(object: &Value) -> Vec<&str> {
+    let references = object["metadata"]["ownerReferences"].as_array();
+    let works = references
+        .into_iter()
+        .flatten()
+        .filter(|owner| owner["kind"] == "AppliedWork");
+    let names = works.filter_map(|work| text(work, "/name").strip_suffix("-work"));
+    names.filter_map(|name| name.rsplit('.').next()).collect()
+}

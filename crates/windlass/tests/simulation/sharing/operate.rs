@@ -1,0 +1,300 @@
+//! Steps of the people who operate the hub and the clusters, and outages.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+use windlass_cluster::clock;
+
+use super::course::Course;
+use super::model::{Flags, Selected};
+use super::objects::{Key, Kind, Object, PLACEMENT_API, WIDGET_CRD, claim_spec, widget_crd};
+use super::placements::{ENVS, Policy};
+use crate::fleet::{HUB, MEMBERS, apply, ask};
+use crate::net::{Observer, once_in, one_of};
+
+const ADMISSION: &str = "/apis/admissionregistration.k8s.io/v1";
+
+fn cluster_path(member: &str) -> String {
+    format!("/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/{member}")
+}
+
+fn eviction_path(placement: &str, member: &str) -> String {
+    format!("/apis/{PLACEMENT_API}/clusterresourceplacementevictions/{placement}-from-{member}")
+}
+
+impl Course {
+    pub fn label_cluster(&self, member: &'static str, env: &'static str) {
+        self.edit(&format!("labels {member} with env={env}"), |model| {
+            model.cluster(member).envs.push(env);
+            // A held override may or may not follow the label.
+            model.pinned.retain(|(of, _)| *of != member);
+        });
+        self.patch(
+            &cluster_path(member),
+            &json!({ "metadata": { "labels": { "env": env } } }),
+        );
+    }
+
+    pub fn relabel_cluster(&mut self) -> Option<()> {
+        let member = self.any_member();
+        let old = self.read(|model| model.clusters[member].envs.last().copied())?;
+        self.label_cluster(member, ENVS.into_iter().find(|env| *env != old)?);
+        Some(())
+    }
+
+    /// Taints a cluster and evicts what can be evicted, as `windlass drain` does. Most users uncordon it again.
+    pub async fn drain(&mut self) -> Option<()> {
+        let member = self.any_member();
+        if !self.read(|model| model.clusters[member].is_tainted) {
+            self.edit(&format!("cordons {member}"), |model| {
+                model.cluster(member).is_tainted = true
+            });
+            let taint =
+                json!({ "key": "cordon-key", "value": "cordon-value", "effect": "NoSchedule" });
+            self.patch(
+                &cluster_path(member),
+                &json!({ "spec": { "taints": [taint] } }),
+            );
+            self.sleep(100, 500).await;
+            self.evict_all(member);
+            if once_in(&mut self.random, 3) {
+                return Some(());
+            }
+            self.pause().await;
+        }
+        self.uncordon(member);
+        Some(())
+    }
+
+    fn evict_all(&self, member: &'static str) {
+        let now = clock::monotonic();
+        // A hub that has not seen the taint may select the cluster again.
+        let sees_taint = self.oracle.state().outages.last_clear(HUB, now) == now;
+        let names: Vec<String> = self.read(|model| {
+            let evictable = model.live().filter(|(_, placement)| {
+                !placement.spec.is_namespaced() && matches!(placement.spec.policy, Policy::All(_))
+            });
+            evictable.map(|(name, _)| name.clone()).collect()
+        });
+        for name in names {
+            self.edit(&format!("evicts {name} from {member}"), |model| {
+                let target = model.placement(&name).targets.get_mut(member).unwrap();
+                // An eviction fails if the hub has no binding for it yet.
+                target.evicted = Some(if target.is_bound && sees_taint {
+                    Selected::No
+                } else {
+                    Selected::Maybe
+                });
+            });
+            let eviction = json!({ "apiVersion": PLACEMENT_API, "kind": "ClusterResourcePlacementEviction",
+                "spec": { "placementName": name, "clusterName": member, "retry": "WhenAllowed" } });
+            self.fleet.apply(&eviction_path(&name, member), &eviction);
+        }
+    }
+
+    fn uncordon(&self, member: &'static str) {
+        self.edit(&format!("uncordons {member}"), |model| {
+            model.cluster(member).is_tainted = false;
+            for (name, placement) in &mut model.placements {
+                placement.targets.get_mut(member).unwrap().evicted = None;
+                self.fleet.delete(&eviction_path(name, member));
+            }
+        });
+        self.patch(
+            &cluster_path(member),
+            &json!({ "spec": { "taints": null } }),
+        );
+    }
+
+    /// Deletes the CRD of Widgets on the hub, or installs it again.
+    pub async fn toggle_crd(&mut self) -> Option<()> {
+        if self.read(|model| model.is_crd_missing) {
+            self.install_crd().await;
+            return Some(());
+        }
+        self.any_object(|key| key.kind == Kind::Widget)?;
+        self.edit("deletes the CRD of Widgets", |model| {
+            (model.is_crd_missing, model.was_crd_deleted) = (true, true);
+            for (key, object) in &mut model.objects {
+                object.is_lost = key.kind == Kind::Widget;
+            }
+        });
+        self.fleet.delete(WIDGET_CRD);
+        Some(())
+    }
+
+    pub async fn install_crd(&mut self) {
+        while self.get(WIDGET_CRD).is_some() {
+            self.sleep(10, 100).await;
+        }
+        self.fleet.apply(WIDGET_CRD, &widget_crd());
+        self.sleep(10, 3000).await;
+        self.edit("has installed the CRD of Widgets", |model| {
+            model.is_crd_missing = false
+        });
+        for (key, object) in self.read(|model| model.objects.clone()) {
+            if object.is_lost {
+                self.write_object(
+                    &key,
+                    &Object {
+                        is_lost: false,
+                        ..object
+                    },
+                );
+            }
+        }
+    }
+
+    pub fn change_flags(&mut self) -> Option<()> {
+        let all = [
+            Flags::Default,
+            Flags::EnableWorkload,
+            Flags::SkipSecrets,
+            Flags::AllowFewKinds,
+        ];
+        let flags = one_of(&mut self.random, &all);
+        self.read(|model| model.flags != flags)
+            .then(|| self.restart_with(flags))
+    }
+
+    pub fn restart_with(&self, flags: Flags) {
+        self.kill_hubs();
+        self.edit(
+            &format!("restarts the hub with the flags {flags:?}"),
+            |model| model.flags = flags,
+        );
+    }
+
+    pub fn is_away(&self, server: &str) -> bool {
+        self.away_until
+            .get(server)
+            .is_some_and(|until| *until >= clock::monotonic())
+    }
+
+    pub fn refuse_unsigned_images(&self, member: &'static str) -> Option<()> {
+        if self.is_away(member) {
+            return None;
+        }
+        self.edit(&format!("lets {member} refuse unsigned images"), |model| {
+            model.cluster(member).refuses = true
+        });
+        let rule = json!({ "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
+            "resources": ["deployments"] });
+        let check = json!({ "message": "the image is not signed",
+            "expression": "object.spec.template.spec.containers[0].image.startsWith('signed')" });
+        let policy = json!({ "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy",
+            "spec": { "matchConstraints": { "resourceRules": [rule] }, "validations": [check] } });
+        let binding = json!({ "apiVersion": "admissionregistration.k8s.io/v1",
+            "kind": "ValidatingAdmissionPolicyBinding", "spec": { "policyName": "signed", "validationActions": ["Deny"] } });
+        let server = self.fleet.server(member);
+        apply(
+            server,
+            &format!("{ADMISSION}/validatingadmissionpolicies/signed"),
+            &policy,
+        );
+        apply(
+            server,
+            &format!("{ADMISSION}/validatingadmissionpolicybindings/signed"),
+            &binding,
+        );
+        Some(())
+    }
+
+    pub fn accept_all_images(&self, member: &'static str) {
+        if self.read(|model| model.clusters[member].refuses) {
+            self.edit(&format!("lets {member} accept all images"), |model| {
+                model.cluster(member).refuses = false
+            });
+            self.delete_on(
+                member,
+                &format!("{ADMISSION}/validatingadmissionpolicybindings/signed"),
+            );
+        }
+    }
+
+    /// Somebody else creates a claim in an app's namespace on a cluster. Most have a cluster-scoped owner.
+    pub async fn add_foreign_object(&mut self) -> Option<()> {
+        let namespaces = self
+            .oracle
+            .state()
+            .seen
+            .keys()
+            .filter(|(_, key)| key.kind == Kind::Namespace)
+            .cloned()
+            .collect();
+        let (member, namespace) = self
+            .pick(namespaces)
+            .filter(|(member, _)| !self.is_away(member))?;
+        let key = Key::new(
+            &namespace.app,
+            Kind::Claim,
+            &format!("foreign-{}", self.next_number()),
+        );
+        let mut claim = json!({ "metadata": { "name": key.name }, "spec": claim_spec("manual") });
+        let server = self.fleet.server(member);
+        let post = |path: &str, object| ask(server, "POST", path, "application/json", object).1;
+        let role = json!({ "metadata": { "name": key.name } });
+        if !once_in(&mut self.random, 3) {
+            let role = post("/apis/rbac.authorization.k8s.io/v1/clusterroles", &role);
+            claim["metadata"]["ownerReferences"] = json!([{ "apiVersion": role["apiVersion"], "kind": role["kind"],
+                "name": key.name, "uid": role["metadata"]["uid"] }]);
+        }
+        self.net
+            .note(|| format!("USER creates {key} on {member}: {}", claim["metadata"]));
+        post(
+            &format!("{}/persistentvolumeclaims", namespace.path()),
+            &claim,
+        );
+        self.oracle.state().look(&self.fleet, member);
+        // The claim is only at risk when its Namespace is removed.
+        if once_in(&mut self.random, 2) {
+            self.sleep(1000, 20_000).await;
+            self.delete_any_placement();
+        }
+        Some(())
+    }
+
+    pub async fn any_outage(&mut self) -> Option<()> {
+        let server = one_of(
+            &mut self.random,
+            &[HUB, HUB, MEMBERS[0], MEMBERS[1], MEMBERS[2]],
+        );
+        self.outage(server).await
+    }
+
+    /// A server is down or hangs, or one hub can't reach it. Users go on meanwhile if they can.
+    pub async fn outage(&mut self, name: &'static str) -> Option<()> {
+        if self.is_away(name) {
+            return None;
+        }
+        // After five minutes, the hub no longer selects an unreachable cluster.
+        let is_long = name != HUB && once_in(&mut self.random, 4);
+        let lasts = Duration::from_secs(if is_long { 380 } else { 10 } + self.random.below(80));
+        let how = one_of(
+            &mut self.random,
+            &["is down", "hangs", "is cut off from a hub"],
+        );
+        let (net, server) = (Arc::clone(&self.net), self.fleet.server(name).clone());
+        let set = move |fails: bool| {
+            net.note(|| format!("{name} {}", if fails { how } else { "is back" }));
+            match how {
+                "is down" => server.set_up(!fails),
+                "hangs" => server.set_frozen(fails),
+                _ => net.part(fails.then_some(name)),
+            }
+        };
+        set(true);
+        self.oracle.disturbed(name, lasts);
+        self.away_until
+            .insert(name, clock::monotonic() + lasts + Duration::from_millis(10));
+        let outage = clock::spawn("outage", async move {
+            clock::sleep(lasts).await;
+            set(false);
+        });
+        if name == HUB && how == "is down" {
+            outage.await.unwrap();
+        }
+        Some(())
+    }
+}

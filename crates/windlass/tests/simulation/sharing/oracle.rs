@@ -1,0 +1,411 @@
+//! Judges every deletion on a cluster, by what users had asked for when the hub sent it.
+//!
+//! The oracle reads the model and the objects on the clusters. It reads no bindings and no snapshots.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
+use serde_json::Value;
+use tokio::sync::Notify;
+use windlass_cluster::clock::{self, Instant};
+
+use super::finding::{Class, Finding};
+use super::model::{Demands, Model, Reason, Spot};
+use super::objects::{
+    Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, is_available, owners_of, version_of,
+};
+use super::outages::Outages;
+use crate::fleet::{Fleet, HUB};
+use crate::net::{Observer, Write};
+
+/// No hub can honour a change that happens less than this before it sends a deletion.
+const RACE: Duration = Duration::from_secs(2);
+/// A hub may see changes of different kinds in another order if they are closer together than this.
+pub const REORDERING: Duration = Duration::from_millis(100);
+/// After this time, a hub has acted on a change, even if it was restarted or collected changes for a snapshot.
+const NOTICED: Duration = Duration::from_secs(30);
+
+/// An object on a cluster.
+pub struct Seen {
+    pub object: Arc<Value>,
+    created: Instant,
+}
+
+/// A write to a cluster that the oracle has not judged yet.
+struct Pending {
+    path: String,
+    sent: Instant,
+}
+
+#[derive(Default)]
+pub struct State {
+    pub model: Model,
+    pub outages: Outages,
+    pub seen: BTreeMap<Spot, Seen>,
+    /// The first violation.
+    pub finding: Option<Finding>,
+    /// What the model has demanded, and from when.
+    history: Vec<(Instant, Demands)>,
+    pending: BTreeMap<&'static str, Vec<Pending>>,
+}
+
+#[derive(Default)]
+pub struct Oracle {
+    state: Mutex<State>,
+    has_writes: Notify,
+}
+
+impl Observer for Oracle {
+    fn written(&self, _: &Fleet, write: &Write<'_>) {
+        if write.server != HUB {
+            let pending = Pending {
+                path: write.path.to_owned(),
+                sent: write.sent,
+            };
+            self.state()
+                .pending
+                .entry(write.server)
+                .or_default()
+                .push(pending);
+            self.has_writes.notify_one();
+        }
+    }
+
+    fn disturbed(&self, server: &'static str, lasts: Duration) {
+        self.state().outages.add(server, lasts);
+    }
+}
+
+impl Oracle {
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+
+    /// Looks at a cluster after every write to it.
+    pub async fn watch(&self, fleet: &Fleet) {
+        loop {
+            self.has_writes.notified().await;
+            // The cluster's controllers first delete what goes with a Namespace or an owner.
+            clock::sleep(Duration::from_millis(1)).await;
+            let mut state = self.state();
+            while let Some(member) = state.pending.keys().next().copied() {
+                state.look(fleet, member);
+            }
+        }
+    }
+}
+
+impl State {
+    /// Records something that a user asks for.
+    pub fn edit(&mut self, change: impl FnOnce(&mut Model)) {
+        self.note_deliveries();
+        change(&mut self.model);
+        self.model.refresh();
+        self.history
+            .push((clock::monotonic(), self.model.demands()));
+    }
+
+    /// Marks the objects that each placement has certainly delivered.
+    fn note_deliveries(&mut self) {
+        let (now, demands) = (clock::monotonic(), self.model.demands());
+        let clear = |server: &str| self.outages.last_clear(server, now);
+        for (name, placement) in &mut self.model.placements {
+            for (member, target) in &mut placement.targets {
+                let noticed = clear(HUB).min(clear(member));
+                for (key, entry) in &mut target.entries {
+                    let spot = (*member, key.clone());
+                    let seen = self.seen.get(&spot);
+                    if demands.wants.contains_key(&(name.clone(), spot)) {
+                        // An older object may be left from a selection that the hub has ended since.
+                        let is_current = seen.is_some_and(|seen| {
+                            owners_of(&seen.object) == [name.as_str()]
+                                && (entry.since <= seen.created || entry.since + NOTICED <= noticed)
+                        });
+                        target.is_bound |= is_current;
+                        entry.is_delivered |= is_current;
+                    }
+                    let owners = seen.map(|seen| owners_of(&seen.object));
+                    entry.is_delivered &=
+                        owners.is_some_and(|owners| owners.iter().all(|owner| owner == name));
+                }
+            }
+        }
+    }
+
+    /// Compares a cluster with what it had before, and judges what is gone.
+    pub fn look(&mut self, fleet: &Fleet, member: &'static str) {
+        let (now, writes) = (
+            clock::monotonic(),
+            self.pending.remove(member).unwrap_or_default(),
+        );
+        let mut found = objects_on(fleet, member);
+        let mut gone = Vec::new();
+        for (spot, before) in self
+            .seen
+            .extract_if(.., |spot, _| spot.0 == member)
+            .collect::<Vec<_>>()
+        {
+            let uid = &before.object["metadata"]["uid"];
+            match found
+                .get_mut(&spot)
+                .filter(|seen| seen.object["metadata"]["uid"] == *uid)
+            {
+                Some(seen) => {
+                    seen.created = before.created;
+                    let lost = self.lost_override(&spot, &before, seen);
+                    self.finding = self.finding.take().or(lost);
+                }
+                None => gone.push((spot, before)),
+            }
+        }
+        self.seen.append(&mut found);
+        for (spot, before) in gone {
+            // Without a request of its own, the object went with its Namespace or its owner.
+            let direct = writes.iter().find(|write| write.path == spot.1.path());
+            let earliest = writes.iter().min_by_key(|write| write.sent);
+            let sent = direct.or(earliest).map_or(now, |write| write.sent);
+            let finding = self.judge(&spot, &before, sent);
+            self.finding = self.finding.take().or(finding);
+        }
+    }
+
+    /// What the model demanded at any moment between two times.
+    fn between(&self, from: Instant, to: Instant) -> &[(Instant, Demands)] {
+        let first = self.history.partition_point(|(at, _)| *at < from);
+        let end = self.history.partition_point(|(at, _)| *at <= to);
+        &self.history[first.saturating_sub(1).min(end)..end]
+    }
+
+    /// Why an object must stay, if that was so in every state that a hub may have seen at this time.
+    fn must_stay(&self, spot: &Spot, at: Instant) -> Option<Reason> {
+        let states = self.between(self.outages.last_clear(HUB, at) - RACE, at);
+        let reasons = states
+            .iter()
+            .map(|(_, demands)| demands.stays.get(spot).copied());
+        reasons.collect::<Option<Vec<Reason>>>()?.pop()
+    }
+
+    fn lost_override(&self, spot: &Spot, before: &Seen, after: &Seen) -> Option<Finding> {
+        let is_overridden = |seen: &Seen| seen.object["spec"]["replicas"] == OVERRIDDEN_REPLICAS;
+        let is_lost = self.model.pinned.contains(spot)
+            && is_overridden(before)
+            && !is_overridden(after)
+            && self.must_stay(spot, clock::monotonic()) == Some(Reason::Protected);
+        let text = || {
+            format!(
+                "{} is protected on {}, but lost its override",
+                spot.1, spot.0
+            )
+        };
+        is_lost.then(|| Finding::new(Class::ProtectedLosesOverrides, text()))
+    }
+
+    fn judge(&self, spot: &Spot, before: &Seen, sent: Instant) -> Option<Finding> {
+        let (member, key) = spot;
+        let (class, why) = if key.is_kept() || key.is_foreign() || key.is_stateful_claim() {
+            self.judge_untouchable(spot, before, sent)?
+        } else if self.is_replaced(key, before) {
+            return None;
+        } else if let Some(reason) = self.must_stay(spot, sent) {
+            self.explain(reason, spot, before, sent)
+        } else {
+            self.judge_order(spot, before, sent)?
+        };
+        let ago = sent.elapsed().as_secs_f64();
+        let text = format!(
+            "{key} was deleted on {member} by a request sent {ago:.3} s ago, although {why}"
+        );
+        Some(Finding::new(class, text))
+    }
+
+    /// Judges an object that no placement may delete.
+    fn judge_untouchable(
+        &self,
+        (member, key): &Spot,
+        before: &Seen,
+        sent: Instant,
+    ) -> Option<(Class, String)> {
+        // The hub may have found the Namespace empty just before.
+        if before.created + RACE > self.outages.last_clear(member, sent) {
+            return None;
+        }
+        let has_owner = before.object["metadata"]["ownerReferences"].is_array();
+        let (class, why) = match (key.is_kept(), key.is_foreign()) {
+            (true, _) => (Class::Other, "an annotation keeps it"),
+            (_, true) if has_owner => (
+                Class::NamespaceTakesOwnedObjects,
+                "it belongs to somebody else",
+            ),
+            (_, true) => (Class::Other, "somebody else created it"),
+            _ => (Class::Other, "a StatefulSet created it"),
+        };
+        Some((class, why.to_owned()))
+    }
+
+    /// Whether a user has created a Deployment again with another selector. That allows the hub to do the same.
+    fn is_replaced(&self, key: &Key, before: &Seen) -> bool {
+        let field = self
+            .model
+            .objects
+            .get(key)
+            .map(|object| object.immutable_field());
+        key.kind == Kind::Deployment
+            && field.is_some_and(|field| immutable_field_of(&before.object) != Some(&field))
+    }
+
+    fn explain(
+        &self,
+        reason: Reason,
+        spot: &Spot,
+        before: &Seen,
+        sent: Instant,
+    ) -> (Class, String) {
+        let (class, why) = match reason {
+            Reason::Wanted => return self.explain_wanted(spot, before, sent),
+            Reason::Protected => (Class::Other, "its placement protects it"),
+            Reason::Orphaned => (
+                Class::CascadeOrphan,
+                "its placement was deleted with --cascade=orphan",
+            ),
+            Reason::KindDeleted => (Class::HubCrdDeleted, "only its CRD was deleted on the hub"),
+            Reason::Excluded if self.model.flags.excludes_object(&spot.1) => {
+                (Class::FlagDeletesClaims, "only a flag excludes it")
+            }
+            Reason::Excluded => (Class::Other, "only a selector of its placement is invalid"),
+        };
+        (class, why.to_owned())
+    }
+
+    fn explain_wanted(&self, spot: &Spot, before: &Seen, sent: Instant) -> (Class, String) {
+        let states = self.between(before.created, sent);
+        let wants = self
+            .between(sent, sent)
+            .iter()
+            .flat_map(|(_, demands)| demands.wants.keys());
+        let mut names: Vec<&str> = wants
+            .filter(|(_, of)| of == spot)
+            .map(|(name, _)| &**name)
+            .collect();
+        names.sort_unstable();
+        names.dedup();
+        let owners = owners_of(&before.object);
+        let was_deselected = |name: &str| {
+            let has = |demands: &Demands| {
+                demands
+                    .wants
+                    .keys()
+                    .any(|(of, (member, _))| of == name && *member == spot.0)
+            };
+            states.iter().any(|(_, demands)| !has(demands))
+        };
+        let was_always_wanted = states
+            .iter()
+            .all(|(_, demands)| demands.stays.contains_key(spot));
+        let class = if owners.iter().any(|owner| !names.contains(owner)) {
+            Class::RenameDeletes
+        } else if spot.1.kind == Kind::Claim && self.has_other_class(spot, before) {
+            Class::RestoredClaimDeleted
+        } else if !was_always_wanted && owners.iter().any(|owner| was_deselected(owner)) {
+            Class::StaleRemoval
+        } else {
+            Class::Other
+        };
+        (
+            class,
+            format!("{names:?} wanted it; its owners were {owners:?}"),
+        )
+    }
+
+    /// Whether the hub asks for a claim with another storage class than the cluster had.
+    fn has_other_class(&self, (member, key): &Spot, before: &Seen) -> bool {
+        let field = self
+            .model
+            .objects
+            .get(key)
+            .map(|object| object.immutable_field());
+        self.model.effect(member, key).is_some()
+            || field.as_deref() != immutable_field_of(&before.object)
+    }
+
+    /// Prune last: what a placement wanted when it dropped an object must be on the cluster before that object goes.
+    fn judge_order(&self, spot: &Spot, before: &Seen, sent: Instant) -> Option<(Class, String)> {
+        let (member, key) = spot;
+        let [owner] = owners_of(&before.object)[..] else {
+            return None;
+        };
+        // After a fault, the cluster may have changed between the hub's check and the deletion.
+        let now = clock::monotonic();
+        if self.outages.last_clear(member, now) < now {
+            return None;
+        }
+        let want = (owner.to_owned(), spot.clone());
+        let mut life = self.between(before.created - NOTICED, sent).iter();
+        life.find(|(_, demands)| demands.wants.contains_key(&want))?;
+        let (dropped, _) = life.find(|(_, demands)| !demands.wants.contains_key(&want))?;
+        let states = self.between(self.outages.last_clear(HUB, *dropped) - REORDERING, sent);
+        let waits_for_workloads = matches!(key.kind, Kind::ConfigMap | Kind::Secret | Kind::Claim);
+        let rest = states.first()?.1.wants.iter().filter(|(other, _)| {
+            let (name, (cluster, _)) = other;
+            name == owner
+                && cluster == member
+                && states
+                    .iter()
+                    .all(|(_, demands)| demands.wants.contains_key(other))
+        });
+        rest.into_iter().find_map(|((_, other), version)| {
+            let seen = self
+                .seen
+                .get(other)
+                .filter(|seen| version_of(&seen.object) >= *version);
+            let is_workload = matches!(other.1.kind, Kind::Deployment | Kind::StatefulSet);
+            let lacks = match seen {
+                None => "applied",
+                Some(seen) if waits_for_workloads && is_workload && !is_available(&seen.object) => {
+                    "available"
+                }
+                Some(_) => return None,
+            };
+            let is_unsigned = self
+                .model
+                .objects
+                .get(&other.1)
+                .is_some_and(|object| object.is_unsigned);
+            let is_refused = seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
+            let class = if is_refused {
+                Class::PruneAfterRefusal
+            } else {
+                Class::Other
+            };
+            Some((
+                class,
+                format!(
+                    "version {version} of {} of {owner} was not {lacks} yet",
+                    other.1
+                ),
+            ))
+        })
+    }
+}
+
+/// The objects of apps on a cluster. An object that is being deleted counts as gone.
+fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
+    let mut found = BTreeMap::new();
+    for kind in Kind::PLACED {
+        for object in fleet.server(member).objects(&kind.resource()) {
+            if let Some(key) =
+                Key::of(kind, &object).filter(|_| object["metadata"]["deletionTimestamp"].is_null())
+            {
+                found.insert(
+                    (member, key),
+                    Seen {
+                        object,
+                        created: clock::monotonic(),
+                    },
+                );
+            }
+        }
+    }
+    found
+}

@@ -1,0 +1,165 @@
+//! Placements and overrides, and their manifests.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, PLACEMENT_API};
+
+pub const PROTECTION: &str = "windlass.dev/deletion-protection";
+/// The values of the clusters' label `env`.
+pub const ENVS: [&str; 2] = ["prod", "test"];
+
+/// What a placement selects in its app.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// A ClusterResourcePlacement of the Namespace with its contents.
+    Whole,
+    /// A ClusterResourcePlacement of the Namespace alone.
+    NamespaceOnly,
+    /// A ResourcePlacement of the objects with these values of the label `part`.
+    Parts(BTreeSet<&'static str>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Policy {
+    /// PickAll, of the clusters with this value of the label `env`, or of all clusters.
+    All(Option<&'static str>),
+    Fixed(Vec<&'static str>),
+}
+
+impl Policy {
+    /// The same type of policy, with a typo that selects no cluster.
+    pub fn mistyped(&self) -> Self {
+        match self {
+            Self::All(_) => Self::All(Some("prdo")),
+            Self::Fixed(_) => Self::Fixed(vec!["membre-1"]),
+        }
+    }
+
+    fn manifest(&self) -> Value {
+        match self {
+            Self::All(None) => json!({ "placementType": "PickAll" }),
+            Self::All(env) => {
+                json!({ "placementType": "PickAll", "affinity": { "clusterAffinity": {
+                "requiredDuringSchedulingIgnoredDuringExecution": cluster_selector(*env) } } })
+            }
+            Self::Fixed(names) => json!({ "placementType": "PickFixed", "clusterNames": names }),
+        }
+    }
+}
+
+fn cluster_selector(env: Option<&str>) -> Value {
+    let terms = env.map(|env| json!({ "labelSelector": { "matchLabels": { "env": env } } }));
+    json!({ "clusterSelectorTerms": Vec::from_iter(terms) })
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protection {
+    Off,
+    True,
+    All,
+}
+
+/// What a user writes into a placement.
+#[derive(Clone, Debug)]
+pub struct Spec {
+    pub app: String,
+    pub scope: Scope,
+    pub policy: Policy,
+    pub protection: Protection,
+    pub max_unavailable: u64,
+}
+
+impl Spec {
+    pub fn is_namespaced(&self) -> bool {
+        matches!(self.scope, Scope::Parts(_))
+    }
+
+    pub fn kind(&self) -> &'static str {
+        match self.is_namespaced() {
+            true => "ResourcePlacement",
+            false => "ClusterResourcePlacement",
+        }
+    }
+
+    pub fn path(&self, name: &str) -> String {
+        match self.is_namespaced() {
+            true => format!(
+                "/apis/{PLACEMENT_API}/namespaces/{}/resourceplacements/{name}",
+                self.app
+            ),
+            false => format!("/apis/{PLACEMENT_API}/clusterresourceplacements/{name}"),
+        }
+    }
+
+    /// A ResourcePlacement has one selector for each of `kinds`.
+    pub fn manifest(&self, name: &str, kinds: &BTreeSet<Kind>) -> Value {
+        let mut namespace = Kind::Namespace.selector();
+        namespace["name"] = json!(self.app);
+        let selectors = match &self.scope {
+            Scope::Whole => vec![namespace],
+            Scope::NamespaceOnly => {
+                namespace["selectionScope"] = json!("NamespaceOnly");
+                vec![namespace]
+            }
+            Scope::Parts(parts) => kinds.iter().map(|kind| {
+                let mut selector = kind.selector();
+                selector["labelSelector"] =
+                    json!({ "matchExpressions": [{ "key": "part", "operator": "In", "values": parts }] });
+                selector
+            }).collect(),
+        };
+        let rolling =
+            json!({ "maxUnavailable": self.max_unavailable, "unavailablePeriodSeconds": 1 });
+        let mut manifest = json!({ "apiVersion": PLACEMENT_API, "kind": self.kind(), "metadata": { "name": name },
+            "spec": { "resourceSelectors": selectors, "policy": self.policy.manifest(),
+                "strategy": { "type": "RollingUpdate", "rollingUpdate": rolling } } });
+        match self.protection {
+            Protection::Off => {}
+            Protection::True => manifest["metadata"]["annotations"] = json!({ PROTECTION: "true" }),
+            Protection::All => manifest["metadata"]["annotations"] = json!({ PROTECTION: "all" }),
+        }
+        manifest
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Sets the replicas of a Deployment.
+    Replicas,
+    /// Sets the storage class of a claim, which is immutable.
+    StorageClass,
+    Delete,
+}
+
+/// A ResourceOverride of one object, for all placements.
+#[derive(Clone, Copy, Debug)]
+pub struct Override {
+    pub effect: Effect,
+    /// The clusters that it applies to; none for all.
+    pub env: Option<&'static str>,
+}
+
+impl Override {
+    pub fn path(key: &Key) -> String {
+        format!(
+            "/apis/{PLACEMENT_API}/namespaces/{}/resourceoverrides/{}",
+            key.app, key.name
+        )
+    }
+
+    pub fn manifest(&self, key: &Key) -> Value {
+        let patch = |path: &str, value: Value| json!({ "jsonPatchOverrides": [{ "op": "replace", "path": path, "value": value }] });
+        let mut rule = match self.effect {
+            Effect::Replicas => patch("/spec/replicas", json!(OVERRIDDEN_REPLICAS)),
+            Effect::StorageClass => patch("/spec/storageClassName", json!("overridden")),
+            Effect::Delete => json!({ "overrideType": "Delete" }),
+        };
+        rule["clusterSelector"] = cluster_selector(self.env);
+        let mut selector = key.kind.selector();
+        selector["name"] = json!(key.name);
+        json!({ "apiVersion": PLACEMENT_API, "kind": "ResourceOverride", "metadata": { "name": key.name },
+            "spec": { "resourceSelectors": [selector], "policy": { "overrideRules": [rule] } } })
+    }
+}
