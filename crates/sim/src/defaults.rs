@@ -176,6 +176,13 @@ fn workload(kind: &str, spec: &mut Value) {
                 json!({ "replicas": 1, "revisionHistoryLimit": 10, "podManagementPolicy": "OrderedReady",
                 "persistentVolumeClaimRetentionPolicy": retention }),
             );
+            each(spec, "volumeClaimTemplates", |claim| {
+                fill(
+                    claim,
+                    json!({ "apiVersion": "v1", "kind": "PersistentVolumeClaim" }),
+                );
+                apply("PersistentVolumeClaim", claim);
+            });
             if spec["updateStrategy"]["type"].is_null() {
                 spec["updateStrategy"] = rolling(json!({ "partition": 0 }));
             }
@@ -270,6 +277,7 @@ pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
             object["spec"] = json!({ "finalizers": ["kubernetes"] });
             object["status"] = json!({ "phase": "Active" });
         }
+        "PersistentVolumeClaim" => object["status"] = json!({ "phase": "Pending" }),
         "Service" => allot_address(&mut object["spec"], number),
         "CustomResourceDefinition" => {
             let versions = object["spec"]["versions"].as_array().into_iter().flatten();

@@ -251,6 +251,7 @@ fn normal(key: &str, value: Value) -> Value {
                 " converting (",
                 " no kind ",
                 ", got ",
+                " for bound claims",
             ] {
                 text = text.split(words).next().unwrap_or_default();
             }

@@ -34,6 +34,7 @@ pub fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 /// A write that a server has answered.
 pub struct Write<'a> {
     pub server: &'static str,
+    pub method: &'a Method,
     pub path: &'a str,
     /// When the hub sent it. It may have arrived much later.
     pub sent: clock::Instant,
@@ -280,8 +281,16 @@ impl Net {
             self.note(|| format!("{} {fate:?} {}", what(), response.status()));
         }
         if is_change {
-            let (server, path) = (name, parts.uri.path());
-            observer.written(fleet, &Write { server, path, sent });
+            let (server, method, path) = (name, &parts.method, parts.uri.path());
+            observer.written(
+                fleet,
+                &Write {
+                    server,
+                    method,
+                    path,
+                    sent,
+                },
+            );
         }
         if fate == (Fate::Dies { arrives: true }) {
             return self.die(what()).await;

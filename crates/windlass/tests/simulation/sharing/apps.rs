@@ -164,8 +164,13 @@ impl Course {
             self.any_object(|key| key.app == web.0.app && key.name.starts_with("config"))?;
         let is_unsigned = !once_in(&mut self.random, 3);
         if is_unsigned {
-            let member = self.any_member();
-            self.refuse_unsigned_images(member)?;
+            let accepting = once_in(&mut self.random, 2).then(|| self.any_member());
+            for member in MEMBERS
+                .into_iter()
+                .filter(|member| Some(*member) != accepting)
+            {
+                self.refuse_unsigned_images(member);
+            }
         }
         let version = self.next_number();
         for (old, stem) in [(&config, "config"), (&web, "web")] {
@@ -231,6 +236,7 @@ impl Course {
     fn write_override(&self, key: &Key, rule: Override) {
         self.edit(&format!("overrides {key}: {rule:?}"), |model| {
             model.overrides.insert(key.clone(), rule);
+            model.ever_overridden.insert(key.clone());
         });
         self.fleet.apply(&Override::path(key), &rule.manifest(key));
     }

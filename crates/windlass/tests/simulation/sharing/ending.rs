@@ -108,8 +108,9 @@ impl Course {
             let stays = model.demands().stays;
             let needs = |member: &str| {
                 model.live().any(|(_, placement)| {
-                    let may_be_there = placement.targets[member].selected != Selected::No
-                        || placement.spec.protection == Protection::All;
+                    let target = &placement.targets[member];
+                    let may_be_there = target.selected != Selected::No
+                        || placement.spec.protection == Protection::All && !target.ever.is_empty();
                     placement.spec.app == app && placement.spec.is_namespaced() && may_be_there
                 })
             };
@@ -275,10 +276,7 @@ fn class_of_wait(state: &State, name: &str, placement: &Placement) -> Class {
         let is_owner = owners.contains(&name);
         if is_owner && has(Key::is_stateful_claim) && !has(|key| key.kind == Kind::StatefulSet) {
             Some(Class::StatefulSetNeverReturns)
-        } else if !is_owner
-            && wanting.contains(&name)
-            && owners.iter().any(|owner| wanting.contains(owner))
-        {
+        } else if !is_owner && wanting.contains(&name) && !owners.is_empty() && wanting.len() > 1 {
             Some(Class::TwoAddonsOneNamespace)
         } else {
             (is_owner && !placement.is_live() && !wanting.is_empty())

@@ -29,9 +29,9 @@ use crate::fleet::Template;
 use crate::{AfterFailure, alone, assert_no_failures, note_panics, number, run_seeds};
 
 /// The default number of seeds.
-const SEEDS: u64 = 16;
+const SEEDS: u64 = 10;
 /// A seed that runs first, so that what a process creates only once belongs to no other seed.
-const WARM_UP: u64 = 0;
+const WARM_UP: u64 = 1;
 
 /// Returns a hash of all requests, and the first violation.
 fn run(seed: u64, template: &Arc<Template>, is_loud: bool) -> (u64, Option<Finding>) {

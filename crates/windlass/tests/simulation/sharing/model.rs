@@ -160,6 +160,7 @@ pub struct Model {
     /// The kinds that the ResourcePlacements of each app name.
     pub kinds: BTreeMap<String, BTreeSet<Kind>>,
     pub overrides: BTreeMap<Key, Override>,
+    pub ever_overridden: BTreeSet<Key>,
     /// Deleted placements stay here. No name is used twice.
     pub placements: BTreeMap<String, Placement>,
     pub clusters: BTreeMap<&'static str, Cluster>,

@@ -172,9 +172,9 @@ impl Course {
             .is_some_and(|until| *until >= clock::monotonic())
     }
 
-    pub fn refuse_unsigned_images(&self, member: &'static str) -> Option<()> {
+    pub fn refuse_unsigned_images(&self, member: &'static str) {
         if self.is_away(member) {
-            return None;
+            return;
         }
         self.edit(&format!("lets {member} refuse unsigned images"), |model| {
             model.cluster(member).refuses = true
@@ -198,7 +198,6 @@ impl Course {
             &format!("{ADMISSION}/validatingadmissionpolicybindings/signed"),
             &binding,
         );
-        Some(())
     }
 
     pub fn accept_all_images(&self, member: &'static str) {

@@ -14,7 +14,7 @@ use windlass_cluster::clock::{self, Instant};
 use super::finding::{Class, Finding};
 use super::model::{Demands, Model, Reason, Spot};
 use super::objects::{
-    Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, is_available, owners_of, version_of,
+    Key, Kind, OVERRIDDEN_REPLICAS, Object, immutable_field_of, is_available, owners_of, version_of,
 };
 use super::outages::Outages;
 use crate::fleet::{Fleet, HUB};
@@ -35,7 +35,8 @@ pub struct Seen {
 
 /// A write to a cluster that the oracle has not judged yet.
 struct Pending {
-    path: String,
+    /// The path of the object that it deletes, if any.
+    deletes: Option<String>,
     sent: Instant,
 }
 
@@ -61,7 +62,7 @@ impl Observer for Oracle {
     fn written(&self, _: &Fleet, write: &Write<'_>) {
         if write.server != HUB {
             let pending = Pending {
-                path: write.path.to_owned(),
+                deletes: (write.method == http::Method::DELETE).then(|| write.path.to_owned()),
                 sent: write.sent,
             };
             self.state()
@@ -136,10 +137,7 @@ impl State {
 
     /// Compares a cluster with what it had before, and judges what is gone.
     pub fn look(&mut self, fleet: &Fleet, member: &'static str) {
-        let (now, writes) = (
-            clock::monotonic(),
-            self.pending.remove(member).unwrap_or_default(),
-        );
+        let writes = self.pending.remove(member).unwrap_or_default();
         let mut found = objects_on(fleet, member);
         let mut gone = Vec::new();
         for (spot, before) in self
@@ -162,10 +160,7 @@ impl State {
         }
         self.seen.append(&mut found);
         for (spot, before) in gone {
-            // Without a request of its own, the object went with its Namespace or its owner.
-            let direct = writes.iter().find(|write| write.path == spot.1.path());
-            let earliest = writes.iter().min_by_key(|write| write.sent);
-            let sent = direct.or(earliest).map_or(now, |write| write.sent);
+            let sent = cause(&writes, &spot.1).map_or_else(clock::monotonic, |write| write.sent);
             let finding = self.judge(&spot, &before, sent);
             self.finding = self.finding.take().or(finding);
         }
@@ -179,8 +174,19 @@ impl State {
     }
 
     /// Why an object must stay, if that was so in every state that a hub may have seen at this time.
-    fn must_stay(&self, spot: &Spot, at: Instant) -> Option<Reason> {
-        let states = self.between(self.outages.last_clear(HUB, at) - RACE, at);
+    fn must_stay(&self, spot: &Spot, seen: &Seen, at: Instant) -> Option<Reason> {
+        let mut states = self.between(self.outages.last_clear(HUB, at) - RACE, at);
+        // The hub created the object, so its view is not older than the first request for it.
+        let first = self
+            .history
+            .iter()
+            .find(|(_, demands)| demands.stays.contains_key(spot));
+        if let Some((first, _)) = first.filter(|(first, _)| *first <= seen.created) {
+            let is_earlier = |(from, demands): &&(Instant, Demands)| {
+                from <= first && !demands.stays.contains_key(spot)
+            };
+            states = &states[states.iter().take_while(is_earlier).count()..];
+        }
         let reasons = states
             .iter()
             .map(|(_, demands)| demands.stays.get(spot).copied());
@@ -192,7 +198,7 @@ impl State {
         let is_lost = self.model.pinned.contains(spot)
             && is_overridden(before)
             && !is_overridden(after)
-            && self.must_stay(spot, clock::monotonic()) == Some(Reason::Protected);
+            && self.must_stay(spot, before, clock::monotonic()) == Some(Reason::Protected);
         let text = || {
             format!(
                 "{} is protected on {}, but lost its override",
@@ -208,7 +214,7 @@ impl State {
             self.judge_untouchable(spot, before, sent)?
         } else if self.is_replaced(key, before) {
             return None;
-        } else if let Some(reason) = self.must_stay(spot, sent) {
+        } else if let Some(reason) = self.must_stay(spot, before, sent) {
             self.explain(reason, spot, before, sent)
         } else {
             self.judge_order(spot, before, sent)?
@@ -246,11 +252,7 @@ impl State {
 
     /// Whether a user has created a Deployment again with another selector. That allows the hub to do the same.
     fn is_replaced(&self, key: &Key, before: &Seen) -> bool {
-        let field = self
-            .model
-            .objects
-            .get(key)
-            .map(|object| object.immutable_field());
+        let field = self.model.objects.get(key).map(Object::immutable_field);
         key.kind == Kind::Deployment
             && field.is_some_and(|field| immutable_field_of(&before.object) != Some(&field))
     }
@@ -320,13 +322,39 @@ impl State {
 
     /// Whether the hub asks for a claim with another storage class than the cluster had.
     fn has_other_class(&self, (member, key): &Spot, before: &Seen) -> bool {
-        let field = self
-            .model
-            .objects
-            .get(key)
-            .map(|object| object.immutable_field());
+        let field = self.model.objects.get(key).map(Object::immutable_field);
         self.model.effect(member, key).is_some()
             || field.as_deref() != immutable_field_of(&before.object)
+    }
+
+    /// What a placement wanted on the cluster when it dropped an object, and has wanted ever since, with its versions.
+    fn rest_of_version(
+        &self,
+        owner: &str,
+        spot: &Spot,
+        before: &Seen,
+        sent: Instant,
+    ) -> Option<Vec<(&Spot, &u64)>> {
+        let want = (owner.to_owned(), spot.clone());
+        let mut life = self.between(before.created - NOTICED, sent).iter();
+        life.find(|(_, demands)| demands.wants.contains_key(&want))?;
+        let (dropped, _) = life.find(|(_, demands)| !demands.wants.contains_key(&want))?;
+        // An override can reach a cluster before the objects that changed shortly before it.
+        let lead = if self.model.ever_overridden.contains(&spot.1) {
+            NOTICED
+        } else {
+            REORDERING
+        };
+        let states = self.between(self.outages.last_clear(HUB, *dropped) - lead, sent);
+        let is_steady = |want| {
+            states
+                .iter()
+                .all(|(_, demands)| demands.wants.contains_key(want))
+        };
+        let wants = states.first()?.1.wants.iter();
+        let rest =
+            wants.filter(|(want, _)| want.0 == owner && want.1.0 == spot.0 && is_steady(*want));
+        Some(rest.map(|((_, other), version)| (other, version)).collect())
     }
 
     /// Prune last: what a placement wanted when it dropped an object must be on the cluster before that object goes.
@@ -340,53 +368,56 @@ impl State {
         if self.outages.last_clear(member, now) < now {
             return None;
         }
-        let want = (owner.to_owned(), spot.clone());
-        let mut life = self.between(before.created - NOTICED, sent).iter();
-        life.find(|(_, demands)| demands.wants.contains_key(&want))?;
-        let (dropped, _) = life.find(|(_, demands)| !demands.wants.contains_key(&want))?;
-        let states = self.between(self.outages.last_clear(HUB, *dropped) - REORDERING, sent);
         let waits_for_workloads = matches!(key.kind, Kind::ConfigMap | Kind::Secret | Kind::Claim);
-        let rest = states.first()?.1.wants.iter().filter(|(other, _)| {
-            let (name, (cluster, _)) = other;
-            name == owner
-                && cluster == member
-                && states
-                    .iter()
-                    .all(|(_, demands)| demands.wants.contains_key(other))
-        });
-        rest.into_iter().find_map(|((_, other), version)| {
-            let seen = self
-                .seen
-                .get(other)
-                .filter(|seen| version_of(&seen.object) >= *version);
-            let is_workload = matches!(other.1.kind, Kind::Deployment | Kind::StatefulSet);
-            let lacks = match seen {
-                None => "applied",
-                Some(seen) if waits_for_workloads && is_workload && !is_available(&seen.object) => {
-                    "available"
-                }
-                Some(_) => return None,
-            };
-            let is_unsigned = self
-                .model
-                .objects
-                .get(&other.1)
-                .is_some_and(|object| object.is_unsigned);
-            let is_refused = seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
-            let class = if is_refused {
-                Class::PruneAfterRefusal
-            } else {
-                Class::Other
-            };
-            Some((
-                class,
-                format!(
-                    "version {version} of {} of {owner} was not {lacks} yet",
-                    other.1
-                ),
-            ))
-        })
+        self.rest_of_version(owner, spot, before, sent)?
+            .into_iter()
+            .find_map(|(other, version)| {
+                let seen = self
+                    .seen
+                    .get(other)
+                    .filter(|seen| version_of(&seen.object) >= *version);
+                let is_workload = matches!(other.1.kind, Kind::Deployment | Kind::StatefulSet);
+                let lacks = match seen {
+                    None => "applied",
+                    Some(seen)
+                        if waits_for_workloads && is_workload && !is_available(&seen.object) =>
+                    {
+                        "available"
+                    }
+                    Some(_) => return None,
+                };
+                let is_unsigned = self
+                    .model
+                    .objects
+                    .get(&other.1)
+                    .is_some_and(|object| object.is_unsigned);
+                let is_refused =
+                    seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
+                let class = if is_refused {
+                    Class::PruneAfterRefusal
+                } else {
+                    Class::Other
+                };
+                Some((
+                    class,
+                    format!(
+                        "version {version} of {} of {owner} was not {lacks} yet",
+                        other.1
+                    ),
+                ))
+            })
     }
+}
+
+/// The write that made an object disappear: its own deletion, that of its Namespace or its owner, or any other write.
+fn cause<'a>(writes: &'a [Pending], key: &Key) -> Option<&'a Pending> {
+    let (own, namespace) = (key.path(), Key::namespace(&key.app).path());
+    writes.iter().min_by_key(|write| match &write.deletes {
+        Some(path) if *path == own => 0,
+        Some(path) if *path == namespace => 1,
+        Some(path) if path.contains("/appliedworks/") => 2,
+        _ => 3,
+    })
 }
 
 /// The objects of apps on a cluster. An object that is being deleted counts as gone.
