@@ -256,18 +256,9 @@ impl Net {
         let server = fleet.server(name);
         let epoch = server.epoch();
         clock::sleep(before).await;
-        if self.is_apart(name) {
-            self.note(|| format!("{} does not get through", what()));
-            return Err("the network is cut".into());
-        }
-        // No request outlives its connection.
-        if server.epoch() != epoch {
-            self.note(|| format!("{} is lost with its connection", what()));
-            return Err("the connection was closed".into());
-        }
-        if fate == Fate::Lost {
-            self.note(|| format!("{} is lost", what()));
-            return Err("the connection was closed".into());
+        if let Some((how, error)) = self.loss(name, fate, server.epoch() != epoch) {
+            self.note(|| format!("{} {how}", what()));
+            return Err(error.into());
         }
         if fate == (Fate::Dies { arrives: false }) {
             return self.die(what()).await;
@@ -302,6 +293,23 @@ impl Net {
                 let net = Arc::clone(self);
                 Box::new(Cable { net, name, body }) as Box<DynBody>
             })),
+        }
+    }
+
+    /// If a request does not reach its server: what the log says, and the error that the hub gets.
+    fn loss(
+        &self,
+        name: &'static str,
+        fate: Fate,
+        has_restarted: bool,
+    ) -> Option<(&'static str, &'static str)> {
+        if self.is_apart(name) {
+            Some(("does not get through", "the network is cut"))
+        } else if has_restarted {
+            // No request outlives its connection.
+            Some(("is lost with its connection", "the connection was closed"))
+        } else {
+            (fate == Fate::Lost).then_some(("is lost", "the connection was closed"))
         }
     }
 

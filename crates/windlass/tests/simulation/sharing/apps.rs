@@ -52,7 +52,7 @@ impl Course {
             })
             .collect();
         self.edit(&format!("creates {app}"), |model| {
-            drop(model.kinds.insert(app.clone(), kinds))
+            drop(model.kinds.insert(app.clone(), kinds));
         });
         for key in std::iter::once(&Key::namespace(&app)).chain(&keys) {
             self.create_object(key);
@@ -90,6 +90,9 @@ impl Course {
     pub fn write_object(&self, key: &Key, object: &Object) {
         self.edit(&format!("applies {key}: {object:?}"), |model| {
             model.objects.insert(key.clone(), object.clone());
+            model
+                .ever_replaced
+                .extend((object.variant != 0).then(|| key.clone()));
         });
         match key.is_packed() {
             true => self.write_envelope(&key.app),
@@ -237,6 +240,9 @@ impl Course {
         self.edit(&format!("overrides {key}: {rule:?}"), |model| {
             model.overrides.insert(key.clone(), rule);
             model.ever_overridden.insert(key.clone());
+            model
+                .ever_replaced
+                .extend((rule.effect == Effect::StorageClass).then(|| key.clone()));
         });
         self.fleet.apply(&Override::path(key), &rule.manifest(key));
     }
@@ -316,7 +322,7 @@ impl Course {
         }
         let mut deleted = self.deleted_apps.remove(&app)?;
         self.edit(&format!("restores {app}"), |model| {
-            model.pinned.retain(|(_, key)| key.app != app)
+            model.pinned.retain(|(_, key)| key.app != app);
         });
         self.write_object(&namespace, &deleted.objects.remove(&namespace)?);
         for (key, rule) in deleted.overrides {

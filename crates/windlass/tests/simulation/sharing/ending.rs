@@ -230,16 +230,12 @@ impl Course {
         }) {
             return Some(finding(&format!("is still being drained from {member}")));
         }
-        let has_cluster = placement
-            .targets
-            .values()
-            .any(|target| target.selected == Selected::Yes);
-        let has_objects = state.model.has_app(&spec.app) || placement.is_protected();
         let available = format!("{}Available", spec.kind());
         let is_available = found
             .as_ref()
             .is_some_and(|found| condition(&found["status"], &available) == "True");
-        (has_cluster && has_objects && !is_available).then(|| finding("is not available"))
+        (must_be_available(&state.model, placement) && !is_available)
+            .then(|| finding("is not available"))
     }
 
     /// `windlass drain` waits until this is false.
@@ -253,6 +249,20 @@ impl Course {
                 && binding["spec"]["targetCluster"] == member
         })
     }
+}
+
+fn must_be_available(model: &Model, placement: &Placement) -> bool {
+    // Users can't correct an immutable field of an object that the placement only holds.
+    let may_hold_conflict = placement.targets.iter().any(|(member, target)| {
+        let mut replaced = target.ever.intersection(&model.ever_replaced);
+        replaced.any(|key| !model.may_want(placement, &(*member, key.clone())))
+    });
+    let mut targets = placement.targets.values();
+    targets.any(|target| target.selected == Selected::Yes)
+        && match placement.is_protected() {
+            true => !may_hold_conflict,
+            false => model.has_app(&placement.spec.app),
+        }
 }
 
 /// Why a placement does not finish, judging by the Namespace of its app on the clusters.

@@ -93,6 +93,8 @@ pub struct Target {
 pub struct Placement {
     pub spec: Spec,
     pub life: Life,
+    /// Everything that its selectors have ever matched.
+    ever_matched: BTreeSet<Key>,
     pub targets: BTreeMap<&'static str, Target>,
 }
 
@@ -102,6 +104,7 @@ impl Placement {
         Self {
             spec,
             life: Life::Live,
+            ever_matched: BTreeSet::new(),
             targets,
         }
     }
@@ -161,6 +164,8 @@ pub struct Model {
     pub kinds: BTreeMap<String, BTreeSet<Kind>>,
     pub overrides: BTreeMap<Key, Override>,
     pub ever_overridden: BTreeSet<Key>,
+    /// Objects of which a user has ever changed an immutable field.
+    pub ever_replaced: BTreeSet<Key>,
     /// Deleted placements stay here. No name is used twice.
     pub placements: BTreeMap<String, Placement>,
     pub clusters: BTreeMap<&'static str, Cluster>,
@@ -278,6 +283,10 @@ impl Model {
                 .iter()
                 .flat_map(|name| MEMBERS.map(|member| (name, member)))
         };
+        for name in &names {
+            let matched: Vec<Key> = self.matched(&self.placements[name]).cloned().collect();
+            self.placement(name).ever_matched.extend(matched);
+        }
         for (name, member) in pairs() {
             let selected = self.selected(&self.placements[name], member);
             let target = self.placement(name).targets.get_mut(member).unwrap();
@@ -297,8 +306,9 @@ impl Model {
             self.asks_for(placement, &spot) || entry.is_delivered && self.holds(placement, &spot)
         });
         if placement.is_live() && target.selected != Selected::No {
+            // A cluster that is selected later also gets the objects that the placement only holds.
+            target.ever.extend(placement.ever_matched.iter().cloned());
             for key in self.matched(placement) {
-                target.ever.insert(key.clone());
                 if self.asks_for(placement, &(member, key.clone())) {
                     let entry = Entry {
                         since: clock::monotonic(),

@@ -48,7 +48,7 @@ impl Course {
         let member = self.any_member();
         if !self.read(|model| model.clusters[member].is_tainted) {
             self.edit(&format!("cordons {member}"), |model| {
-                model.cluster(member).is_tainted = true
+                model.cluster(member).is_tainted = true;
             });
             let taint =
                 json!({ "key": "cordon-key", "value": "cordon-value", "effect": "NoSchedule" });
@@ -131,7 +131,7 @@ impl Course {
         self.fleet.apply(WIDGET_CRD, &widget_crd());
         self.sleep(10, 3000).await;
         self.edit("has installed the CRD of Widgets", |model| {
-            model.is_crd_missing = false
+            model.is_crd_missing = false;
         });
         for (key, object) in self.read(|model| model.objects.clone()) {
             if object.is_lost {
@@ -177,7 +177,7 @@ impl Course {
             return;
         }
         self.edit(&format!("lets {member} refuse unsigned images"), |model| {
-            model.cluster(member).refuses = true
+            model.cluster(member).refuses = true;
         });
         let rule = json!({ "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
             "resources": ["deployments"] });
@@ -203,7 +203,7 @@ impl Course {
     pub fn accept_all_images(&self, member: &'static str) {
         if self.read(|model| model.clusters[member].refuses) {
             self.edit(&format!("lets {member} accept all images"), |model| {
-                model.cluster(member).refuses = false
+                model.cluster(member).refuses = false;
             });
             self.delete_on(
                 member,

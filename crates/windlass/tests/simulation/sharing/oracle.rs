@@ -254,7 +254,8 @@ impl State {
     fn is_replaced(&self, key: &Key, before: &Seen) -> bool {
         let field = self.model.objects.get(key).map(Object::immutable_field);
         key.kind == Kind::Deployment
-            && field.is_some_and(|field| immutable_field_of(&before.object) != Some(&field))
+            && self.model.ever_replaced.contains(key)
+            && field.is_none_or(|field| immutable_field_of(&before.object) != Some(&field))
     }
 
     fn explain(

@@ -81,14 +81,14 @@ impl Course {
 
     fn set_scope(&self, name: &str, scope: Scope) {
         self.edit(&format!("lets {name} select {scope:?}"), |model| {
-            model.placement(name).spec.scope = scope
+            model.placement(name).spec.scope = scope;
         });
         self.write_placement(name);
     }
 
     fn set_policy(&self, name: &str, policy: Policy) {
         self.edit(&format!("gives {name} the policy {policy:?}"), |model| {
-            model.placement(name).set_policy(policy)
+            model.placement(name).set_policy(policy);
         });
         self.write_placement(name);
     }
@@ -131,7 +131,7 @@ impl Course {
 
     pub fn delete_placement(&self, name: &str) {
         self.edit(&format!("deletes {name}"), |model| {
-            model.placement(name).life = Life::Deleted
+            model.placement(name).life = Life::Deleted;
         });
         self.fleet
             .delete(&self.read(|model| model.placements[name].spec.path(name)));
@@ -146,7 +146,7 @@ impl Course {
     pub fn orphan(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|spec| spec.protection == Protection::Off)?;
         self.edit(&format!("deletes {name} with --cascade=orphan"), |model| {
-            model.placement(&name).life = Life::Orphaned
+            model.placement(&name).life = Life::Orphaned;
         });
         let options = json!({ "propagationPolicy": "Orphan" });
         ask(
