@@ -17,7 +17,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use crate::compare::{first_difference, lists_differ, metadata_difference};
 use crate::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
-use crate::inventory::origin_of_absent;
+use crate::inventory::{HANDED_OVER, origin_of_absent};
 use crate::item::{Basis, Facts, Item, Todo};
 use crate::jobs::JobState;
 use crate::member::Member;
@@ -84,7 +84,12 @@ impl Member {
             .held(facts.work_name(), item.id(), facts.digest, now);
         // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
         // must change and it matters who owns its fields.
-        let needs_managers = shares_fields(item, facts) || !item.ignored.managers.is_empty();
+        let is_handed_over = facts
+            .inventory
+            .get(item.id())
+            .is_some_and(|entry| entry.ordinal == HANDED_OVER);
+        let needs_managers =
+            is_handed_over || shares_fields(item, facts) || !item.ignored.managers.is_empty();
         if let Some(live) = item.live.clone()
             && is_owned_by(&live, &facts.work_uid)
             && !is_going(&live)

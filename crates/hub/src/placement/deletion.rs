@@ -20,6 +20,7 @@ use windlass_api::conditions::{Stage, placement_deleting};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::owner::owner_reference;
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::placement::waiting::waiting;
 use windlass_plan::removal;
@@ -121,6 +122,34 @@ impl Actor {
         let live = self.writer.replace(&changed).await?;
         self.world.placements.observe(live.clone());
         Ok(live)
+    }
+
+    /// Gives the latest policy snapshot its owner again. A restore may drop that, which would later look like a deletion
+    /// with `--cascade=orphan`.
+    pub(super) async fn own_policy(&self, key: &ObjectKey, policy: &str) -> Result<(), ApiError> {
+        let policy = self
+            .world
+            .policies
+            .get(&ObjectKey::namespaced(&key.namespace, policy));
+        let Some(policy) = policy.filter(|policy| policy.owner_references().is_empty()) else {
+            return Ok(());
+        };
+        // The cache may not show such a deletion yet.
+        let api: Api<Placement> = api_in(self.writer.client().clone(), &key.namespace);
+        let live = api
+            .get_metadata_opt(&key.name)
+            .await
+            .map_err(ApiError::from_kube)?;
+        let Some(live) = live.filter(|live| live.metadata.deletion_timestamp.is_none()) else {
+            return Ok(());
+        };
+        let mut changed = PolicySnapshot::clone(&policy);
+        changed.metadata.owner_references =
+            Some(vec![owner_reference(key, &live.uid().unwrap_or_default())]);
+        self.world
+            .policies
+            .observe(self.writer.replace(&changed).await?);
+        Ok(())
     }
 
     /// Whether somebody deleted the placement with `--cascade=orphan`. The garbage collector removes the finalizer that

@@ -163,6 +163,9 @@ impl Actor {
             let policy = self.write_policy(&key, &plan.policy).await;
             let policy = self.escalate_write_failure(&key, policy).await;
             policy.map_err(FailedWrite::Decision)?;
+            if let Err(error) = self.own_policy(&key, &plan.policy.latest).await {
+                state.fail("can't set the owner of the policy snapshot", error);
+            }
         }
         for step in &plan.runs.steps {
             let name = step.run.name_any();

@@ -177,11 +177,6 @@ fn relabelled(
     if latest {
         let existing = snapshot.annotations().clone();
         changed.metadata.annotations = Some(annotations(picture, existing));
-        // A restore may drop the owner. Its absence would later look like a deletion with `--cascade=orphan`.
-        if changed.owner_references().is_empty() {
-            let owner = crate::owner::owner_reference(&picture.key(), &picture.uid());
-            changed.metadata.owner_references = Some(vec![owner]);
-        }
     }
     (changed.metadata != snapshot.metadata).then_some(changed)
 }
