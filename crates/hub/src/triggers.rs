@@ -48,8 +48,8 @@ use windlass_plan::binding_status::clock::is_under_way;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
-use windlass_plan::placement::protection::is_protected;
 use windlass_plan::removal::is_confirmed;
+use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names::placements_of;
@@ -129,7 +129,9 @@ impl Triggers {
             && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
             && old.metadata.finalizers == new.metadata.finalizers
             && old.metadata.uid == new.metadata.uid
-            && is_protected(old) == is_protected(new)
+            && [labels::DELETION_PROTECTION, DELETE_HELD]
+                .iter()
+                .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
             && is_confirmed(old) == is_confirmed(new)
     }
 

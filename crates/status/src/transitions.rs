@@ -44,9 +44,11 @@ pub const NAMED: usize = 10;
 pub const DELETION_IN_PROGRESS: &str = "Removing";
 /// Reason of [`placement_deleting`] and [`placement_deletion_held`] while the placement is protected.
 pub const DELETION_PROTECTED: &str = "DeletionProtected";
+/// Reason of [`placement_deletion_held`] if the hub no longer finds objects that nobody has deleted or deselected.
+pub const DELETION_NOT_REQUESTED: &str = "DeletionNotRequested";
 
-/// Extension: condition type of a placement. Objects stay on its clusters although they were deleted or deselected on
-/// the hub.
+/// Extension: condition type of a placement. Objects stay on its clusters although the hub no longer selects
+/// them.
 #[must_use]
 pub const fn placement_deletion_held(scope: Scope) -> &'static str {
     match scope {
@@ -225,7 +227,7 @@ fn deletion(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
 fn held(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
     let type_ = placement_deletion_held(scope);
     let condition = find(list(new), type_)?;
-    let is_new = find(list(old), type_).is_none();
+    let is_new = find(list(old), type_).is_none_or(|was| was.reason != condition.reason);
     is_new.then(|| to_event(condition, true, "Delete", ""))
 }
 

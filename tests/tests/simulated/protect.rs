@@ -1,6 +1,8 @@
 //! What runs on clusters stays until somebody asks for its end: protected placements, placements that are missing, and
 //! the deletion of their kind. Each case compares the placed objects before and after.
 
+mod held;
+
 use std::ops::{Deref, DerefMut};
 
 use windlass_tests::agents::Agents;
@@ -169,7 +171,7 @@ pub(crate) fn tests() -> Vec<Group> {
             a_deleted_kind_of_clusters_takes_nothing_along,
         ],
     };
-    vec![list.build()]
+    vec![list.build(), held::tests()]
 }
 
 fn set_up() -> Fixture {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::json;
-use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
@@ -15,6 +14,7 @@ use windlass_plan::binding_status::report::RemovalWait;
 use windlass_plan::content::Content;
 use windlass_plan::report_back;
 use windlass_plan::works::plan::{DesiredWorks, Group};
+use windlass_plan::works::withheld::is_refused;
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
@@ -23,6 +23,7 @@ use windlass_status::digest::Digest;
 use super::{Delivery, parent};
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
+use crate::pull::withheld::with_placed;
 use crate::worker::Next;
 
 impl Delivery {
@@ -35,7 +36,9 @@ impl Delivery {
         digest: Digest,
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
-        let mut desired = desired(binding, placement, content, manifests);
+        let hub = (&self.world.pull, &self.writer);
+        let sent = with_placed(hub, (cluster, &content.placement), manifests).await?;
+        let mut desired = desired(binding, placement, content, &sent);
         desired.accepted = self.accepted(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
         let report_diff = desired
@@ -170,13 +173,6 @@ fn desired(
         is_hashed: false,
         groups: groups(manifests),
     }
-}
-
-/// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
-/// itself.
-fn is_refused(manifest: &Manifest) -> bool {
-    let problem = manifest.problem.as_ref();
-    problem.is_some_and(|problem| problem.reason == ManifestReason::ManifestApplyFailed)
 }
 
 /// The result for these manifests.

@@ -1,6 +1,5 @@
 //! The actor of a placement. The queue ensures that a placement is never reconciled twice at the same time.
 
-use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +10,6 @@ use windlass_api::ObjectKey;
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::manifest::Manifest;
 
 use super::debounce::Debounce;
 use crate::contents::Contents;
@@ -37,8 +35,6 @@ pub(super) struct Memory {
     pub(super) failing_since: Option<Instant>,
     /// Why the selected resources could not be stored.
     pub(super) refused: Option<String>,
-    /// Objects that a protected placement may have to keep.
-    pub(super) stored: Stored,
     /// Since when evictions wait for clusters to answer.
     pub(super) unanswered_since: Option<Instant>,
     /// UIDs of the bindings that were reported since the placement has been missing.
@@ -89,6 +85,3 @@ pub(super) fn until(at: jiff::Timestamp, now: jiff::Timestamp) -> Duration {
     // One second more, because API times are whole seconds.
     Duration::try_from(at.duration_since(now)).unwrap_or_default() + Duration::from_secs(1)
 }
-
-/// Contents of snapshots by their hash: of the latest one, and of the next one.
-pub(super) type Stored = BTreeMap<String, Vec<Arc<Manifest>>>;

@@ -59,7 +59,12 @@ impl Actor {
                     self.abort(&mut state, error).await;
                 }
             }
-            Err(error) => self.keep_decision(&mut state, error).await,
+            Err(error) => {
+                if matches!(error, SelectError::User(_)) {
+                    state.picture.kept = self.resources.held_while_stuck(placement);
+                }
+                self.keep_decision(&mut state, error).await;
+            }
         }
         for name in contents_shown(&state.picture) {
             self.add(&mut state, &Missing::Content(name)).await;
@@ -94,10 +99,15 @@ impl Actor {
     /// Plans. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
-            let plan = plan::plan(&state.picture);
+            let mut plan = plan::plan(&state.picture);
             let Some(missing) = &plan.missing else {
                 if plan.status.is_some() {
                     rolled_up();
+                }
+                if let Some(snapshots) = &mut plan.snapshots {
+                    let key = state.picture.key();
+                    self.resources
+                        .record_definitions(&key, &mut snapshots.create);
                 }
                 return plan;
             };
@@ -184,9 +194,10 @@ impl Actor {
     ) -> Result<(), ApiError> {
         let picture = &mut state.picture;
         let key = picture.key();
-        let selected = self.protect(&picture.placement, found).await?;
-        let selection = Arc::clone(&selected.selection);
         let latest = picture.groups.latest().map(|(_, group)| group);
+        let selected = self.resources.with_held(&picture.placement, latest, found);
+        let selected = selected.await?;
+        let selection = Arc::clone(&selected.selection);
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
         let changed = latest.and_then(Group::hash) != Some(&hash.to_string());

@@ -23,7 +23,7 @@ use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::{Protected, is_protected, manifests};
+use windlass_plan::placement::protection::Protected;
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
@@ -81,8 +81,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
     let filter = proposal.filter.with_renders(renders(client).await?);
     let mut kept = None;
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
-        Ok(found) => {
-            let protected = protected(client, &placement, &groups, found).await?;
+        Ok(protected) => {
             kept = protected.kept;
             Ok(Arc::unwrap_or_clone(protected.selection))
         }
@@ -242,7 +241,7 @@ async fn selected(
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Result<Selection, SelectError>, ApiError> {
+) -> Result<Result<Protected, SelectError>, ApiError> {
     if placement.metadata.deletion_timestamp.is_some() {
         // The kinds of the selected resources may no longer exist.
         let message = "the placement is being deleted".to_owned();
@@ -255,38 +254,14 @@ async fn selected(
     })
 }
 
-/// The resources that the selectors find, plus those that protection keeps from the latest snapshot.
-async fn protected(
-    client: &Client,
-    placement: &Placement,
-    groups: &Groups,
-    found: Selection,
-) -> Result<Protected, ApiError> {
-    let found = Arc::new(found);
-    let latest = groups.latest().filter(|_| is_protected(placement));
-    let Some((_, latest)) = latest.filter(|(_, g)| g.hash() != Some(&found.hash.to_string()))
-    else {
-        return Ok(Protected::nothing(found));
-    };
-    let namespace = placement.namespace().unwrap_or_default();
-    let api: Api<Snapshot> = api_in(client.clone(), &namespace);
-    let mut objects = Vec::new();
-    for part in latest.objects() {
-        let part = api.get(&part.name_any()).await;
-        let part = part.map_err(ApiError::from_kube)?.spec;
-        objects.extend(part.selected_resources.into_iter().map(|raw| raw.0));
-    }
-    Ok(Protected::of(found, &manifests(objects)))
-}
-
-/// The resources that the placement selects. The watches for this end afterwards.
+/// The resources that the placement selects or holds. The watches for this end afterwards.
 async fn select(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Selection, SelectError> {
+) -> Result<Protected, SelectError> {
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
     let resources = Resources::with_filter(
@@ -306,13 +281,12 @@ async fn select(
             )
             .await;
         let Err(SelectError::Pending(what)) = selection else {
-            let mut selection = selection?;
             let latest = groups.latest().map(|(_, group)| group);
-            selection.hash = resources
-                .hash_in(key, latest, &selection)
-                .await
-                .map_err(|error| unanswered(&error))?;
-            return Ok(selection);
+            let all = resources.with_held(placement, latest, Arc::new(selection?));
+            let mut all = all.await.map_err(|error| unanswered(&error))?;
+            let hash = resources.hash_in(key, latest, &all.selection).await;
+            Arc::make_mut(&mut all.selection).hash = hash.map_err(|error| unanswered(&error))?;
+            return Ok(all);
         };
         tokio::select! {
             biased;

@@ -7,5 +7,6 @@
 
 pub mod abandon;
 pub mod deliver;
+pub(crate) mod withheld;
 
 pub use crate::caches::works::PullCaches;

@@ -344,6 +344,15 @@ impl Entry {
     }
 }
 
+/// UIDs of the chosen objects that were deleted, or were being deleted, when they were fetched.
+pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<Entry>]) -> HashSet<String> {
+    let placed = entries.iter().filter(|entry| entry.manifest.is_some());
+    let placed: HashSet<&String> = placed.filter_map(|entry| entry.uid.as_ref()).collect();
+    let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
+    let uids = metas.filter_map(|meta| meta.metadata.uid.as_ref());
+    uids.filter(|uid| !placed.contains(uid)).cloned().collect()
+}
+
 fn refused(what: &str, error: kube::Error) -> SelectError {
     let error = ApiError::from_kube(error);
     SelectError::Api {

@@ -13,6 +13,7 @@
 //! | `current` | whether that matches the API server |
 //! | [`renders`] | envelopes that Addons have created: only complete renders count |
 //! | `fetch` | the selected objects, fetched once per version |
+//! | `held` | objects of the latest snapshot that stay although the selectors no longer find them |
 //! | `stored` | whether a snapshot contains the selection, whichever hub has made it |
 //!
 //! The hub does not poll: a change of an object, of a namespace or of the available kinds wakes the placements that
@@ -20,6 +21,7 @@
 
 mod current;
 mod fetch;
+mod held;
 mod kept;
 mod pass;
 mod stored;
@@ -50,6 +52,7 @@ use windlass_render::manifest::ManifestId;
 
 pub use self::fetch::HubObject;
 use self::fetch::{Entry, Store};
+use self::held::Holds;
 pub use self::kept::Known;
 use self::kept::{Basis, Kept};
 use self::pass::Pass;
@@ -93,6 +96,7 @@ struct Inner {
     store: Store,
     kept: Kept,
     stored: Stored,
+    holds: Holds,
     settling: Mutex<Settling>,
     /// Number of selections so far.
     #[cfg(test)]
@@ -154,6 +158,7 @@ impl Resources {
                 store: Store::new(client, filter),
                 kept: Kept::default(),
                 stored: Stored::default(),
+                holds: Holds::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
                 selection_count: Default::default(),
@@ -219,6 +224,7 @@ impl Resources {
         inner
             .selection_count
             .fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        inner.holds.note_unserved(placement, None);
         let terms = matcher::read(selectors).map_err(|why| {
             inner.watches.keep_only(placement, &HashSet::new());
             SelectError::User(why)
@@ -230,6 +236,8 @@ impl Resources {
             }
         })?;
         let entries = inner.store.fetch(&chosen).await?;
+        let vanished = fetch::vanished(&chosen, &entries);
+        inner.holds.note_vanished(placement, vanished);
         inner.watches.keep_only(placement, &pass.kinds());
         let is_placed = |entry: &&Arc<Entry>| {
             let manifest = entry.manifest.as_ref();
@@ -276,6 +284,7 @@ impl Resources {
     pub fn forget(&self, placement: &ObjectKey) {
         self.inner.kept.forget(placement);
         self.inner.stored.forget(placement);
+        self.inner.holds.forget(placement);
         self.inner.interests.lock().remove(placement);
         self.inner.watches.keep_only(placement, &HashSet::new());
         self.inner.store.hold(placement, Vec::new());
@@ -299,6 +308,7 @@ impl Inner {
                 }
             }
         }
+        woken.extend(self.holds.missed_by(kind, &change.key));
         self.watches.retain_users(kind, &mut woken);
         if let Some(group) = group_of(kind, change) {
             self.discovery.invalidate();

@@ -231,6 +231,8 @@ impl<'a> Pass<'a> {
         {
             return Ok(known);
         }
+        let holds = &self.inner.holds;
+        holds.note_unserved(self.placement, Some(kind.clone()));
         let mut others = self.inner.watches.end(kind);
         others.remove(self.placement);
         self.inner.wake(others);

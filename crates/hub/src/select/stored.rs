@@ -171,18 +171,30 @@ impl Stored {
 }
 
 impl Resources {
-    async fn objects(&self, group: &Group) -> Result<Vec<Value>, ApiError> {
+    async fn parts(&self, group: &Group) -> Result<Vec<Snapshot>, ApiError> {
         let client = self.inner.watches.client();
-        let mut objects = Vec::new();
+        let mut parts = Vec::new();
         for part in group.objects() {
             let namespace = part.metadata.namespace.as_deref().unwrap_or_default();
             let api: Api<Snapshot> = api_in(client.clone(), namespace);
             let part = api.get_opt(&part.name_any()).await;
-            let part = part.map_err(ApiError::from_kube)?;
-            let raw = part.map(|part| part.spec.selected_resources);
-            objects.extend(raw.unwrap_or_default().into_iter().map(|raw| raw.0));
+            parts.extend(part.map_err(ApiError::from_kube)?);
         }
-        Ok(objects)
+        Ok(parts)
+    }
+
+    /// Reads the latest snapshot of a placement, so that [`Self::hash_in`] does not have to read it again.
+    pub(super) async fn read_parts(
+        &self,
+        placement: &ObjectKey,
+        group: &Group,
+    ) -> Result<Vec<Snapshot>, ApiError> {
+        let parts = self.parts(group).await?;
+        let uid = group.master.as_ref().and_then(|master| master.uid());
+        let held = Held::of(objects_in(parts.clone()));
+        let stored = &self.inner.stored;
+        stored.note(placement, uid.unwrap_or_default(), held);
+        Ok(parts)
     }
 
     /// The hash of the latest snapshot of a placement if that contains the selection; otherwise the hash of a new
@@ -205,7 +217,7 @@ impl Resources {
         let stored = &self.inner.stored;
         let master = group.master.as_ref();
         let uid = master.and_then(|master| master.uid()).unwrap_or_default();
-        if reported == selection.hash || reported == earlier(selection) {
+        if is_hash_of(reported, selection) {
             let is_noted =
                 |held| matches!(held, Held::Selection { hash, .. } if hash == selection.hash);
             if !stored.known(placement, &uid).is_some_and(is_noted) {
@@ -220,7 +232,7 @@ impl Resources {
         let held = match stored.known(placement, &uid) {
             Some(held) => held,
             None => {
-                let held = Held::of(self.objects(group).await?);
+                let held = Held::of(objects_in(self.parts(group).await?));
                 stored.note(placement, uid, held.clone());
                 held
             }
@@ -232,6 +244,18 @@ impl Resources {
             selection.hash
         })
     }
+}
+
+fn objects_in(parts: Vec<Snapshot>) -> Vec<Value> {
+    let raw = parts
+        .into_iter()
+        .flat_map(|part| part.spec.selected_resources);
+    raw.map(|raw| raw.0).collect()
+}
+
+/// Whether a hash is that of a selection, in any form.
+pub(super) fn is_hash_of(hash: Digest, selection: &Selection) -> bool {
+    hash == selection.hash || hash == earlier(selection)
 }
 
 /// The hash of a selection in earlier versions of the hub. All digests are already known, except those of Namespaces.

@@ -37,7 +37,7 @@ pub struct Picture {
     pub hash: Digest,
     /// Messages about the selection: selectors that match nothing, and kinds that can't be listed.
     pub idle: Vec<String>,
-    /// Names the objects that protection keeps although the selectors no longer match them.
+    /// Names the objects that stay on the clusters although the selectors no longer match them.
     pub kept: Option<String>,
     /// Whether the API server confirms that the selection is up to date; none: nobody has asked it.
     pub is_current: Option<bool>,

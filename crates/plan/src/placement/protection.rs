@@ -19,11 +19,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_render::manifest::{Manifest, ManifestId};
 
+use crate::selection::held::some_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
-
-/// How many objects a message names.
-const NAMED: usize = 5;
 
 /// Whether a placement is protected. Only the value `false` turns protection off: any other value shows that somebody
 /// wants it.
@@ -43,6 +41,7 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
 }
 
 /// The resources to place.
+#[derive(Clone)]
 pub struct Protected {
     /// The objects that the selectors find.
     pub found: Arc<Selection>,
@@ -69,6 +68,11 @@ impl Protected {
             return Self::nothing(found);
         }
         let kept = reported(missing.iter().map(|manifest| &manifest.id));
+        Self::keeping(found, missing, kept)
+    }
+
+    /// Adds objects that the selectors no longer find. `kept` is the message about them.
+    pub fn keeping(found: Arc<Selection>, missing: Vec<Arc<Manifest>>, kept: String) -> Self {
         let mut selection = Selection::clone(&found);
         selection.manifests.extend(missing);
         selection
@@ -85,7 +89,8 @@ impl Protected {
 }
 
 /// The objects of a snapshot that are no longer found in any version.
-fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
+#[must_use]
+pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
     let known: BTreeSet<ManifestId> = found.iter().map(|m| m.id.any_version()).collect();
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
     let rendered: BTreeSet<&str> = found.iter().filter_map(|m| rendered_for(m)).collect();
@@ -105,17 +110,10 @@ fn rendered_for(manifest: &Manifest) -> Option<&str> {
 }
 
 fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
-    let more = kept.len().saturating_sub(NAMED);
-    let named: Vec<String> = kept.take(NAMED).map(ToString::to_string).collect();
-    let tail = if more > 0 {
-        format!(" and {more} more")
-    } else {
-        String::new()
-    };
     format!(
-        "deleted or no longer selected on the hub, but kept on the clusters: {}{tail}. Create or select them again, \
-         or remove the annotation {} to delete them on the clusters",
-        named.join(", "),
+        "deleted or no longer selected on the hub, but kept on the clusters: {}. Create or select them again, \
+         or remove the annotation {} to delete them on the clusters, with all their data",
+        some_of(kept),
         labels::DELETION_PROTECTION
     )
 }

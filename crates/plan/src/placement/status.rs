@@ -18,11 +18,14 @@ use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_status::conditions::{NewCondition, find, remove, set};
 use windlass_status::defaults::rollout_type;
-use windlass_status::transitions::{DELETION_PROTECTED, placement_deletion_held};
+use windlass_status::transitions::{
+    DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
+};
 
 use super::bindings::{Digests, behind};
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
+use super::protection::is_protected;
 use super::readiness;
 use super::writes::PlacementPlan;
 use crate::cluster::is_push;
@@ -161,6 +164,10 @@ pub(super) fn undecided(
     };
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
+    // Without a selection, the hub can't tell that nothing is held any more.
+    if picture.kept.is_some() {
+        set_deletion_held(picture, &mut status);
+    }
     readiness::report(picture, latest, &mut status);
     Draft {
         status,
@@ -374,7 +381,10 @@ fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
             let condition = NewCondition {
                 type_,
                 status: Status::True,
-                reason: DELETION_PROTECTED,
+                reason: match is_protected(&picture.placement) {
+                    true => DELETION_PROTECTED,
+                    false => DELETION_NOT_REQUESTED,
+                },
                 message: kept.clone(),
                 observed_generation: picture.placement.metadata.generation,
             };

@@ -4,6 +4,9 @@ pub mod chosen;
 pub mod enveloped;
 pub mod error;
 pub mod former;
+pub mod held;
+#[cfg(test)]
+mod held_test;
 pub mod interest;
 pub mod local;
 pub mod matcher;

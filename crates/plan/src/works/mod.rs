@@ -4,3 +4,4 @@ pub mod meta;
 pub mod names;
 pub mod plan;
 pub mod read;
+pub mod withheld;

@@ -164,6 +164,11 @@ fn news_of_placements() {
             "DeletionHeld=True/DeletionProtected",
             &[],
         ),
+        (
+            "DeletionHeld=True/DeletionProtected",
+            "DeletionHeld=True/DeletionNotRequested",
+            &["Warning DeletionNotRequested"],
+        ),
         ("DeletionHeld=True/DeletionProtected", "", &[]),
     ]);
 }

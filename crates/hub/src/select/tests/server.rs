@@ -102,6 +102,12 @@ impl Server {
         state.tell(plural, "DELETED", &object);
     }
 
+    /// Changes an object without telling the watches, as if they were behind.
+    pub fn change_unseen(&self, plural: &str, name: &str, change: impl FnOnce(&mut Value)) {
+        let key = (plural.to_owned(), String::new(), name.to_owned());
+        change(self.state.lock().unwrap().objects.get_mut(&key).unwrap());
+    }
+
     pub fn add_kind(&self, kind: Kind) {
         self.state.lock().unwrap().kinds.push(kind);
     }

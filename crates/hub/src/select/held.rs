@@ -1,0 +1,425 @@
+//! Adds the objects to a selection that must stay although the selectors no longer find them: all of them under
+//! protection, and otherwise those that nobody has deleted or deselected.
+//!
+//! The watches answer almost every question. Only the deletion of a custom object costs a request: the watch of its
+//! kind may be ahead of the watch of CRDs, so the API server must confirm that the CRD stays.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use parking_lot::Mutex;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::{Placement, Snapshot};
+use windlass_cluster::{ApiError, Cache};
+use windlass_plan::content::sources_of;
+use windlass_plan::placement::protection::{Protected, is_protected, missing};
+use windlass_plan::placement::status::selected_before;
+use windlass_plan::selection::chosen::Meta;
+use windlass_plan::selection::held::{self, Judge, Sighting, Verdict, Why};
+use windlass_plan::selection::outcome::Selection;
+use windlass_plan::selection::{matcher, sanitise};
+use windlass_plan::snapshots::Group;
+use windlass_render::is_vouched;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::stored::is_hash_of;
+use super::{Resources, crd_kind};
+
+/// What is known about each placement. Losing it does no harm, because its latest snapshot records the same.
+#[derive(Default)]
+pub(super) struct Holds {
+    slots: Mutex<HashMap<ObjectKey, Slot>>,
+    /// The missing objects of the placements that have any.
+    missing: Mutex<HashMap<ObjectKey, HashSet<ManifestId>>>,
+}
+
+#[derive(Default)]
+struct Slot {
+    /// The objects of the latest snapshot and of the next one, by hash.
+    contents: BTreeMap<String, Arc<[Arc<Manifest>]>>,
+    /// The CRDs of custom objects.
+    definitions: HashMap<ManifestId, Defined>,
+    /// UIDs of objects that the watches still showed when the last selection found them deleted.
+    vanished: HashSet<String>,
+    /// The kind that the last selection has failed to find.
+    unserved: Option<GroupVersionKind>,
+    /// The last result, and what it depends on besides the selection.
+    last: Option<(Basis, Protected)>,
+}
+
+/// An object and its CRD, each by the start of its UID.
+struct Defined {
+    object: Option<String>,
+    definition: String,
+}
+
+#[derive(PartialEq)]
+struct Basis {
+    snapshot: Option<String>,
+    is_protected: bool,
+    confirmation: Option<String>,
+}
+
+impl Holds {
+    fn with<T>(&self, placement: &ObjectKey, use_it: impl FnOnce(&mut Slot) -> T) -> T {
+        use_it(self.slots.lock().entry(placement.clone()).or_default())
+    }
+
+    pub(super) fn note_vanished(&self, placement: &ObjectKey, uids: HashSet<String>) {
+        self.with(placement, |slot| slot.vanished = uids);
+    }
+
+    pub(super) fn note_unserved(&self, placement: &ObjectKey, kind: Option<GroupVersionKind>) {
+        self.with(placement, |slot| slot.unserved = kind);
+    }
+
+    /// The placements that miss an object. Its changes matter to them even if the rules skip it.
+    pub(super) fn missed_by(&self, kind: &GroupVersionKind, key: &ObjectKey) -> Vec<ObjectKey> {
+        let missing = self.missing.lock();
+        if missing.is_empty() {
+            return Vec::new();
+        }
+        let id = ManifestId {
+            group: kind.group.clone(),
+            version: String::new(),
+            kind: kind.kind.clone(),
+            namespace: Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty()),
+            name: key.name.clone(),
+        };
+        let missing = missing.iter().filter(|(_, ids)| ids.contains(&id));
+        missing.map(|(placement, _)| placement.clone()).collect()
+    }
+
+    fn note_missing(&self, placement: &ObjectKey, objects: &[Arc<Manifest>]) {
+        let mut missing = self.missing.lock();
+        if objects.is_empty() {
+            missing.remove(placement);
+        } else {
+            let ids = objects.iter().map(|manifest| manifest.id.any_version());
+            missing.insert(placement.clone(), ids.collect());
+        }
+    }
+
+    pub(super) fn forget(&self, placement: &ObjectKey) {
+        self.slots.lock().remove(placement);
+        self.missing.lock().remove(placement);
+    }
+}
+
+/// The watches of a placement.
+struct Watched(Vec<(GroupVersionKind, ApiResource, Cache<Meta>)>);
+
+impl Watched {
+    /// The watch of a kind, in any version.
+    fn of(&self, group: &str, kind: &str) -> Option<(&ApiResource, &Cache<Meta>)> {
+        let mut all = self.0.iter();
+        let found = all.find(|(known, ..)| known.group == group && known.kind == kind);
+        found.map(|(_, resource, cache)| (resource, cache))
+    }
+
+    fn definitions(&self) -> Option<(&ApiResource, &Cache<Meta>)> {
+        let kind = crd_kind();
+        self.of(&kind.group, &kind.kind)
+    }
+
+    /// The CRD of an object, as far as the watch has reported it.
+    fn definition(&self, id: &ManifestId) -> Option<Arc<Meta>> {
+        let (resource, _) = self.of(&id.group, &id.kind)?;
+        let key = ObjectKey::cluster(definition_name(resource));
+        self.definitions()?.1.get(&key)
+    }
+
+    fn look(&self, id: &ManifestId, vanished: &HashSet<String>) -> Sighting {
+        let Some((_, cache)) = self.of(&id.group, &id.kind) else {
+            return Sighting::Unwatched;
+        };
+        let key = ObjectKey::namespaced(id.namespace.as_deref().unwrap_or_default(), &id.name);
+        let stands = |meta: &Arc<Meta>| {
+            meta.metadata.deletion_timestamp.is_none()
+                && meta.uid().is_none_or(|uid| !vanished.contains(&uid))
+        };
+        let meta = cache.get(&key).filter(stands);
+        meta.map_or(Sighting::Gone, Sighting::Present)
+    }
+}
+
+fn definition_name(resource: &ApiResource) -> String {
+    format!("{}.{}", resource.plural, resource.group)
+}
+
+/// What the API server reports about the CRD of a kind.
+enum Definition {
+    Found(Arc<Meta>),
+    /// There is none, and no other server provides the kind.
+    Gone,
+    /// There is none, or the hub may not read it, but the kind is served.
+    Served,
+}
+
+impl Resources {
+    /// The objects to place: those that the selectors have `found`, and those of the `latest` snapshot that stay. That
+    /// snapshot is read only after a restart, and only if it differs from the selection.
+    ///
+    /// # Errors
+    /// The hub's API server did not answer. Then nothing may be decided.
+    pub(crate) async fn with_held(
+        &self,
+        placement: &Placement,
+        latest: Option<&Group>,
+        found: Arc<Selection>,
+    ) -> Result<Protected, ApiError> {
+        let (key, holds) = (ObjectKey::of(placement), &self.inner.holds);
+        let basis = Basis {
+            snapshot: latest.and_then(|group| group.master.as_ref()?.uid()),
+            is_protected: is_protected(placement),
+            confirmation: placement.annotations().get(held::DELETE_HELD).cloned(),
+        };
+        let known = holds.with(&key, |slot| {
+            let (then, last) = slot.last.as_ref()?;
+            (*then == basis && Arc::ptr_eq(&last.found, &found)).then(|| last.clone())
+        });
+        if let Some(known) = known {
+            return Ok(known);
+        }
+        let watched = Watched(self.inner.watches.used_by(&key));
+        holds.with(&key, |slot| slot.note_definitions(&found, &watched));
+        let stored = match latest {
+            Some(group) => self.stored_objects(&key, group, &found).await?,
+            None => Arc::default(),
+        };
+        let result = match latest {
+            Some(group) if !basis.is_protected => {
+                self.hold(placement, (group, &stored), &watched, found)
+                    .await?
+            }
+            _ => Protected::of(found, &stored),
+        };
+        holds.with(&key, |slot| {
+            slot.keep_only(latest.and_then(Group::hash), &result.selection);
+            slot.last = Some((basis, result.clone()));
+        });
+        Ok(result)
+    }
+
+    /// Records on new snapshots what later decisions about their objects need.
+    pub(crate) fn record_definitions(&self, placement: &ObjectKey, parts: &mut [Snapshot]) {
+        self.inner.holds.with(placement, |slot| {
+            let known = &slot.definitions;
+            for part in parts.iter_mut().filter(|_| !known.is_empty()) {
+                held::record_definitions(part, |id| Some(known.get(id)?.definition.as_str()));
+            }
+        });
+    }
+
+    /// What stays on the clusters because a flag or a deleted CRD makes the selectors unusable.
+    pub(crate) fn held_while_stuck(&self, placement: &Placement) -> Option<String> {
+        let key = ObjectKey::of(placement);
+        let unserved = self.inner.holds.with(&key, |slot| slot.unserved.clone());
+        let placed = selected_before(placement);
+        held::message_while_stuck(&key, placed, &self.inner.filter, unserved.as_ref())
+    }
+
+    async fn stored_objects(
+        &self,
+        placement: &ObjectKey,
+        group: &Group,
+        found: &Selection,
+    ) -> Result<Arc<[Arc<Manifest>]>, ApiError> {
+        let (holds, hash) = (&self.inner.holds, group.hash().unwrap_or_default());
+        if let Some(known) = holds.with(placement, |slot| slot.contents.get(hash).cloned()) {
+            return Ok(known);
+        }
+        let objects: Arc<[_]> = if hash.parse().is_ok_and(|hash| is_hash_of(hash, found)) {
+            found.manifests.as_slice().into()
+        } else {
+            let parts = self.read_parts(placement, group).await?;
+            holds.with(placement, |slot| slot.open(parts, found)).into()
+        };
+        holds.with(placement, |slot| {
+            slot.contents.insert(hash.to_owned(), Arc::clone(&objects));
+        });
+        Ok(objects)
+    }
+
+    /// Adds the missing objects that nobody has deleted or deselected.
+    async fn hold(
+        &self,
+        placement: &Placement,
+        (group, stored): (&Group, &[Arc<Manifest>]),
+        watched: &Watched,
+        found: Arc<Selection>,
+    ) -> Result<Protected, ApiError> {
+        let (key, holds) = (ObjectKey::of(placement), &self.inner.holds);
+        let missing = missing(&found.manifests, stored);
+        // This comes before the watches are read, so every later change wakes the placement.
+        holds.note_missing(&key, &missing);
+        let verdicts: Vec<Verdict> = {
+            let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
+            let vanished = holds.with(&key, |slot| slot.vanished.clone());
+            let look = |id: &ManifestId| watched.look(id, &vanished);
+            let judge = Judge::new((&key, &terms), &self.inner.filter, stored, &look);
+            missing.iter().map(|object| judge.verdict(object)).collect()
+        };
+        let (mut kept, mut reasons, mut asked) = (Vec::new(), Vec::new(), HashMap::new());
+        for (object, verdict) in missing.into_iter().zip(verdicts) {
+            let why = match verdict {
+                Verdict::Stays(why) => Some(why),
+                Verdict::AskDefinition => self
+                    .went_with_definition((&key, group), &object.id, watched, &mut asked)
+                    .await?
+                    .then_some(Why::Definition),
+                _ => None,
+            };
+            let Some(why) = why else { continue };
+            if why == Why::Definition {
+                holds.with(&key, |slot| slot.note_lost_definition(&object.id));
+            }
+            reasons.push((object.id.clone(), why));
+            kept.push(object);
+        }
+        let snapshot = group.name().unwrap_or_default();
+        Ok(match held::message(placement, &snapshot, &reasons) {
+            Some(message) => Protected::keeping(found, kept, message),
+            None => Protected::nothing(found),
+        })
+    }
+
+    /// `asked` has the answers so far, by the name of the CRD.
+    async fn went_with_definition(
+        &self,
+        (placement, group): (&ObjectKey, &Group),
+        id: &ManifestId,
+        watched: &Watched,
+        asked: &mut HashMap<String, Definition>,
+    ) -> Result<bool, ApiError> {
+        let recorded = self.inner.holds.with(placement, |slot| {
+            let known = slot.definitions.get(&id.any_version());
+            known.map(|known| known.definition.clone())
+        });
+        let master = group.master.as_ref();
+        let stored_at = master.and_then(|master| master.metadata.creation_timestamp.as_ref());
+        let went =
+            |crd: &Meta| held::went_with_definition(&crd.metadata, recorded.as_deref(), stored_at);
+        let seen = watched.definition(id);
+        let Some((resource, _)) = watched.of(&id.group, &id.kind) else {
+            return Ok(true);
+        };
+        if seen.is_some_and(|crd| went(&crd)) {
+            return Ok(true);
+        }
+        let name = definition_name(resource);
+        if !asked.contains_key(&name) {
+            let answer = self.ask_definition(resource, id, recorded.is_some());
+            asked.insert(name.clone(), answer.await?);
+        }
+        Ok(match asked.get(&name) {
+            Some(Definition::Found(crd)) => went(crd),
+            Some(Definition::Served) => false,
+            Some(Definition::Gone) | None => true,
+        })
+    }
+
+    async fn ask_definition(
+        &self,
+        resource: &ApiResource,
+        id: &ManifestId,
+        had_one: bool,
+    ) -> Result<Definition, ApiError> {
+        let client = self.inner.watches.client();
+        let crds = ApiResource::from_gvk(&crd_kind());
+        let crds: Api<DynamicObject> = Api::all_with(client.clone(), &crds);
+        let crd = crds.get_metadata(&definition_name(resource)).await;
+        match crd.map_err(ApiError::from_kube) {
+            Ok(crd) => return Ok(Definition::Found(Arc::new(crd))),
+            Err(ApiError::NotFound(_)) if had_one => return Ok(Definition::Gone),
+            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => {}
+            Err(error) => return Err(error),
+        }
+        let objects: Api<DynamicObject> = match &id.namespace {
+            Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
+            None => Api::all_with(client.clone(), resource),
+        };
+        let first = objects.list_metadata(&ListParams::default().limit(1)).await;
+        match first.map_err(ApiError::from_kube) {
+            Ok(_) => Ok(Definition::Served),
+            Err(ApiError::NotFound(_)) => Ok(Definition::Gone),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl Slot {
+    /// An object keeps the CRD under which it was first seen: the watch of CRDs may show a new one while the watch of
+    /// the kind still shows the old objects.
+    fn note_definitions(&mut self, found: &Selection, watched: &Watched) {
+        let manifests = found.manifests.iter();
+        for manifest in manifests.filter(|manifest| held::may_be_custom(&manifest.id)) {
+            let id = manifest.id.any_version();
+            let object = manifest.source.as_ref().map(|source| source.uid.clone());
+            let known = self.definitions.get(&id);
+            if known.is_some_and(|known| known.object == object) {
+                continue;
+            }
+            let crd = watched.definition(&id);
+            match crd.and_then(|crd| held::definition_uid(&crd.metadata)) {
+                Some(definition) => self.definitions.insert(id, Defined { object, definition }),
+                None => self.definitions.remove(&id),
+            };
+        }
+    }
+
+    /// Without a record, the next snapshot would be younger than a new CRD, and the object would count as deleted.
+    fn note_lost_definition(&mut self, id: &ManifestId) {
+        let lost = || Defined {
+            object: None,
+            definition: held::LOST_DEFINITION.to_owned(),
+        };
+        self.definitions
+            .entry(id.any_version())
+            .or_insert_with(lost);
+    }
+
+    /// The objects in the parts of a snapshot. Those that have not changed are shared with the selection.
+    fn open(&mut self, parts: Vec<Snapshot>, found: &Selection) -> Vec<Arc<Manifest>> {
+        let found: HashMap<_, _> = found.manifests.iter().map(|m| (&m.id, m)).collect();
+        let mut objects = Vec::new();
+        for part in parts {
+            let records = sources_of(&part)
+                .into_iter()
+                .zip(held::definitions_of(&part));
+            for (raw, (source, definition)) in part.spec.selected_resources.into_iter().zip(records)
+            {
+                let mut object = raw.0;
+                // Other hubs store more. `hash_in` removes that, too, so a held object makes no new version.
+                if !is_vouched(&object) {
+                    sanitise::selected(&mut object);
+                }
+                let manifest = Manifest::of_snapshot(object).made_from(source);
+                let now = found.get(&manifest.id);
+                if let (Some(definition), None) = (definition, now) {
+                    let object = manifest.source.as_ref().map(|source| source.uid.clone());
+                    let entry = self.definitions.entry(manifest.id.any_version());
+                    entry.or_insert(Defined { object, definition });
+                }
+                let same = now.filter(|now| now.digest == manifest.digest);
+                objects.push(same.map_or_else(|| Arc::new(manifest), |same| Arc::clone(same)));
+            }
+        }
+        objects
+    }
+
+    /// Forgets everything that is neither in the latest snapshot nor in the next one.
+    fn keep_only(&mut self, latest: Option<&str>, next: &Selection) {
+        self.contents.retain(|hash, _| Some(&**hash) == latest);
+        let known = self.contents.entry(next.hash.to_string());
+        known.or_insert_with(|| next.manifests.as_slice().into());
+        if !self.definitions.is_empty() {
+            let objects = self.contents.values().flat_map(|objects| objects.iter());
+            let ids: HashSet<_> = objects.map(|object| object.id.any_version()).collect();
+            self.definitions.retain(|id, _| ids.contains(id));
+        }
+    }
+}

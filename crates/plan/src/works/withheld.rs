@@ -1,0 +1,34 @@
+//! Manifests that the hub refuses to give to an agent.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use windlass_api::conditions::ManifestReason;
+use windlass_api::pull::Work;
+use windlass_render::manifest::Manifest;
+
+/// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
+/// itself.
+#[must_use]
+pub fn is_refused(manifest: &Manifest) -> bool {
+    let problem = manifest.problem.as_ref();
+    problem.is_some_and(|problem| problem.reason == ManifestReason::ManifestApplyFailed)
+}
+
+/// Replaces each refused manifest with the version that these Works contain, if they contain one.
+#[must_use]
+pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Manifest>> {
+    let lists = works
+        .into_iter()
+        .filter_map(|work| work.spec.workload?.manifests);
+    let placed = lists.flatten().map(|raw| Manifest::of_snapshot(raw.0));
+    let mut placed: HashMap<_, _> = placed.map(|last| (last.id.any_version(), last)).collect();
+    let kept = |manifest: &Arc<Manifest>| {
+        let last = is_refused(manifest).then(|| placed.remove(&manifest.id.any_version()));
+        match last.flatten() {
+            Some(last) => Arc::new(last.from(manifest.part, manifest.envelope.clone())),
+            None => Arc::clone(manifest),
+        }
+    };
+    manifests.iter().map(kept).collect()
+}
