@@ -31,6 +31,7 @@ use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission;
 use windlass_plan::overrides::permission::Effect;
+use windlass_plan::overrides::pinned::labels_for;
 use windlass_plan::overrides::resolved::effects_of;
 use windlass_plan::owner::placement_of;
 use windlass_plan::placement::protection::is_protected;
@@ -227,11 +228,11 @@ impl Delivery {
 
     /// The content of a snapshot after the binding's overrides.
     fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
-        let versions = self.world.overrides.versions_of(&binding.spec);
+        let versions = self.world.overrides.versions_for(binding);
         let cluster = &binding.spec.target_cluster;
         let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
         let none = BTreeMap::new();
-        let labels = known.as_deref().map_or(&none, ResourceExt::labels);
+        let labels = &labels_for(binding, known.as_deref().map_or(&none, ResourceExt::labels));
         Overridden {
             effect: Effect::of(&effects_of(&content.placement, &versions, cluster, labels)),
             incomplete: versions.iter().any(Result::is_err),

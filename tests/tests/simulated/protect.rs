@@ -2,6 +2,7 @@
 //! the deletion of their kind. Each case compares the placed objects before and after.
 
 mod held;
+mod running;
 
 use std::ops::{Deref, DerefMut};
 
@@ -171,7 +172,7 @@ pub(crate) fn tests() -> Vec<Group> {
             a_deleted_kind_of_clusters_takes_nothing_along,
         ],
     };
-    vec![list.build(), held::tests()]
+    vec![list.build(), held::tests(), running::tests()]
 }
 
 fn set_up() -> Fixture {

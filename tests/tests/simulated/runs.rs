@@ -2,6 +2,7 @@
 
 mod back;
 mod begin;
+mod labels;
 mod members;
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -142,6 +143,9 @@ pub(crate) fn tests() -> Vec<Group> {
         begin::a_rolling_placement_is_handed_over_as_it_is after [what_can_not_begin_says_why],
         back::failures_end_a_run_and_clusters_go_back,
         back::failures_within_the_threshold_are_passed_over after [failures_end_a_run_and_clusters_go_back],
+        labels::a_changed_label_waits_for_the_next_run,
+        labels::a_rollback_restores_the_earlier_labels,
+        labels::a_run_removes_no_protected_cluster,
         members::clusters_come_and_go,
         members::a_strict_run_ends_when_clusters_change after [clusters_come_and_go],
         members::a_cluster_that_leaves_is_skipped after [clusters_come_and_go],

@@ -12,6 +12,7 @@ use windlass_cluster::clock::Instant;
 use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::Debounce;
+use super::deleted_overrides::DeletedOverrides;
 use crate::contents::Contents;
 use crate::members::Members;
 use crate::select::Resources;
@@ -35,6 +36,8 @@ pub(super) struct Memory {
     pub(super) failing_since: Option<Instant>,
     /// Why the selected resources could not be stored.
     pub(super) refused: Option<String>,
+    /// Deleted overrides that bindings still name.
+    pub(super) deleted_overrides: DeletedOverrides,
     /// Since when evictions wait for clusters to answer.
     pub(super) unanswered_since: Option<Instant>,
     /// UIDs of the bindings that were reported since the placement has been missing.

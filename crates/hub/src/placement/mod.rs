@@ -7,7 +7,8 @@
 pub mod actor;
 pub mod copy;
 pub mod debounce;
-pub mod deletion;
+pub mod deleted_overrides;
+mod deletion;
 pub mod evictions;
 #[cfg(test)]
 mod held_test;

@@ -1,12 +1,24 @@
 //! How overrides apply to a placement.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::Namespace;
 use windlass_api::ObjectKey;
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::removal::wants_abandon;
 use windlass_plan::selection::outcome::Selection;
 
 use super::actor::Actor;
+use super::deleted_overrides::Deletion;
+
+/// How long clusters wait after the deletion of an override for the deletions that may follow it.
+const GRACE: Duration = Duration::from_secs(5);
+/// How often to check whether the Namespace of a deleted override is back.
+const RECHECK: Duration = Duration::from_secs(30);
 
 impl Actor {
     /// The overrides that apply to the content of the latest snapshot. That is the current selection, unless it still
@@ -43,6 +55,76 @@ impl Actor {
         } else {
             Vec::new()
         };
-        Ok(overrides.resolve(placement, &objects, &picture.bindings, &picture.clusters))
+        let mut resolved =
+            overrides.resolve(placement, &objects, &picture.bindings, &picture.clusters);
+        self.keep_deleted(picture, &mut resolved).await?;
+        Ok(resolved)
+    }
+
+    /// Decides about deleted overrides that bindings still name. `windlass_plan::overrides::resolved` has the table.
+    async fn keep_deleted(
+        &self,
+        picture: &Picture,
+        resolved: &mut Resolved,
+    ) -> Result<(), ApiError> {
+        let (key, bindings) = (picture.key(), &picture.bindings);
+        let is_protected = is_protected(&picture.placement);
+        let deleted = match is_protected || wants_abandon(picture.strategy()) {
+            true => self.world.overrides.deleted(resolved, bindings),
+            false => BTreeMap::new(),
+        };
+        let mut known = {
+            let mut memory = self.memory.entry(key.clone()).or_default();
+            let known = &mut memory.deleted_overrides;
+            known.states.retain(|key, _| deleted.contains_key(key));
+            if deleted.is_empty() {
+                return Ok(());
+            }
+            known.clone()
+        };
+        let held = windlass_render::placed(known.held.iter().map(|manifest| &manifest.object));
+        for (parent, snapshot) in &deleted {
+            let last = known.states.remove(parent);
+            if is_protected && resolved.selects_any(snapshot, &held) {
+                resolved.keep((parent, snapshot), bindings);
+                continue;
+            }
+            let state = self.state_of(parent, last, is_protected).await?;
+            match state {
+                Deletion::Recent(_) => resolved.defer(parent, bindings),
+                Deletion::WithNamespace(_) => resolved.keep((parent, snapshot), bindings),
+                Deletion::Alone => {}
+            }
+            known.states.insert(parent.clone(), state);
+        }
+        self.memory.entry(key).or_default().deleted_overrides.states = known.states;
+        Ok(())
+    }
+
+    /// The API server is asked about the Namespace, because the placement may have no watch of it, or a slow one.
+    async fn state_of(
+        &self,
+        deleted: &ObjectKey,
+        last: Option<Deletion>,
+        is_protected: bool,
+    ) -> Result<Deletion, ApiError> {
+        let now = clock::monotonic();
+        let Some(last) = last else {
+            return Ok(Deletion::Recent(now + GRACE));
+        };
+        if last.until().is_none_or(|until| now < until) {
+            return Ok(last);
+        }
+        if !is_protected || deleted.namespace.is_empty() {
+            return Ok(Deletion::Alone);
+        }
+        let namespace = self
+            .writer
+            .get::<Namespace>(None, &deleted.namespace)
+            .await?;
+        Ok(match namespace {
+            Some(stands) if stands.metadata.deletion_timestamp.is_none() => Deletion::Alone,
+            _ => Deletion::WithNamespace(now + RECHECK),
+        })
     }
 }

@@ -66,6 +66,11 @@ impl Actor {
                 self.keep_decision(&mut state, error).await;
             }
         }
+        let check = self
+            .memory
+            .get(&key)
+            .map(|memory| memory.deleted_overrides.wait());
+        state.timers.extend(check.flatten());
         for name in contents_shown(&state.picture) {
             self.add(&mut state, &Missing::Content(name)).await;
         }
@@ -197,6 +202,11 @@ impl Actor {
         let latest = picture.groups.latest().map(|(_, group)| group);
         let selected = self.resources.with_held(&picture.placement, latest, found);
         let selected = selected.await?;
+        self.memory
+            .entry(key.clone())
+            .or_default()
+            .deleted_overrides
+            .held = selected.held();
         let selection = Arc::clone(&selected.selection);
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;

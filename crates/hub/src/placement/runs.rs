@@ -14,7 +14,9 @@ use windlass_cluster::ApiError;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::runs::{RunStep, ended, grace, named_index, request, sooner};
+use windlass_plan::placement::runs::{
+    RunStep, ended, grace, named_index, request, sooner, with_labels,
+};
 use windlass_rollout::run::is_initialized;
 use windlass_status::conditions::NewCondition;
 
@@ -151,7 +153,12 @@ impl Actor {
             let live = self.writer.replace_status(&accepted).await?;
             self.world.runs.observe_request(live);
         }
-        self.put_run_status(run, plan.status.clone()).await
+        let Some(labelled) = with_labels(picture, step) else {
+            return self.put_run_status(run, plan.status.clone()).await;
+        };
+        let live = self.writer.replace(&labelled).await?;
+        self.world.runs.observe(live.clone());
+        self.put_run_status(&live, plan.status.clone()).await
     }
 
     async fn put_run_status(

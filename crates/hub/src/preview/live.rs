@@ -23,7 +23,7 @@ use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::Protected;
+use windlass_plan::placement::protection::{Protected, is_protected};
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
@@ -32,6 +32,7 @@ use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_render::Placed;
+use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 
 use super::HubState;
@@ -79,16 +80,22 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
         (Groups::default(), Vec::new(), Vec::new())
     };
     let filter = proposal.filter.with_renders(renders(client).await?);
-    let mut kept = None;
+    let (mut kept, mut held) = (None, Vec::new());
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
         Ok(protected) => {
+            held.extend(
+                is_protected(&placement)
+                    .then(|| protected.held())
+                    .into_iter()
+                    .flatten(),
+            );
             kept = protected.kept;
             Ok(Arc::unwrap_or_clone(protected.selection))
         }
         Err(error) => Err(error),
     };
     let (overrides, pending, meant) = match &selection {
-        Ok(selection) => overrides(client, &key, selection, &bindings, &clusters).await?,
+        Ok(selection) => overrides(client, &key, (selection, &held), &bindings, &clusters).await?,
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };
     let unreachable = clusters
@@ -306,7 +313,7 @@ async fn select(
 async fn overrides(
     client: &Client,
     key: &ObjectKey,
-    selection: &Selection,
+    (selection, held): (&Selection, &[Arc<Manifest>]),
     bindings: &[Arc<Binding>],
     clusters: &[Arc<MemberCluster>],
 ) -> Result<(Resolved, Vec<String>, Vec<Meant>), ApiError> {
@@ -317,7 +324,13 @@ async fn overrides(
         () = caches.wait_synced() => {
             let manifests = selection.manifests.iter();
             let objects = windlass_render::placed(manifests.map(|manifest| &manifest.object));
-            let (resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
+            let (mut resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
+            let held = windlass_render::placed(held.iter().map(|manifest| &manifest.object));
+            for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
+                if resolved.selects_any(snapshot, &held) {
+                    resolved.keep((parent, snapshot), bindings);
+                }
+            }
             let placed = Placed {
                 key: placement_key(key),
                 objects: Some(objects),

@@ -18,6 +18,7 @@ use windlass_plan::placement::bindings::{BindingPlan, Digests};
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan;
 use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::placement::protection::holds_deselected;
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
 use windlass_status::digest::Digest;
@@ -290,7 +291,10 @@ impl Simulation {
                 .collect();
             found.into_iter().collect()
         };
-        let unscheduled = |b: &Binding| b.spec.state == BindingState::Unscheduled;
+        let unscheduled = |b: &Binding| {
+            b.spec.state == BindingState::Unscheduled
+                && !holds_deselected(&live.picture.placement, b)
+        };
         let waiting = clusters(&|b| plan.bindings.held.contains(&b.name_any()) || unscheduled(b));
         let silent =
             clusters(&|b| holds(b) && live.picture.unreachable.contains(&b.spec.target_cluster));

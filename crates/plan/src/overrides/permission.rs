@@ -5,7 +5,7 @@
 //! permitted effect on the binding. If the overrides would have any other effect, delivery leaves the cluster
 //! unchanged.
 //!
-//! Under strategy External there is no such record: the current labels determine the effect.
+//! Under strategy External, the binding records the labels instead (`pinned`).
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ impl Effect {
     }
 }
 
-/// The effect that the placement's actor has permitted. If there is none, the current labels determine the effect.
+/// The effect that the placement's actor has permitted. If there is none, the labels alone determine the effect.
 #[must_use]
 pub fn granted(binding: &Binding) -> Option<Effect> {
     let text = binding.annotations().get(labels::OVERRIDES_MAY)?;

@@ -1,6 +1,8 @@
 //! How overrides apply to the bindings of a placement.
 
-use std::collections::BTreeMap;
+mod deleted;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
@@ -13,7 +15,8 @@ use windlass_api::scoped::Binding;
 use windlass_render::{Cluster, Override, PlacementKey, effects};
 
 use super::missing::{Missing, Pending, StoreFailure};
-use super::permission::Effect;
+use super::permission::{Effect, granted};
+use super::pinned::{Labels, labels_for};
 use super::version::Version;
 use crate::owner::named_by;
 
@@ -43,6 +46,10 @@ pub struct Resolved {
     clusters: Vec<Arc<MemberCluster>>,
     /// Overrides whose current version has no snapshot yet, in order.
     pending: Vec<Pending>,
+    /// Clusters that stay as they are because of a deleted override.
+    waiting: BTreeSet<String>,
+    /// Messages about deleted overrides.
+    remarks: Vec<String>,
 }
 
 /// What a binding refers to while the current version of an override has no snapshot.
@@ -110,6 +117,7 @@ impl Resolved {
             known,
             clusters,
             pending,
+            ..Self::default()
         }
     }
 
@@ -163,14 +171,16 @@ impl Resolved {
     }
 
     /// Whether a binding must stay as it is, because a version without a snapshot would change something on its
-    /// cluster.
+    /// cluster, or because it is not clear yet what the deletion of an override means.
     #[must_use]
     pub fn waits(&self, spec: &BindingSpec) -> bool {
         let mut pending = self.pending.iter();
-        pending.any(|pending| matches!(self.instead(pending, spec), Instead::Waits))
+        self.waiting.contains(&spec.target_cluster)
+            || pending.any(|pending| matches!(self.instead(pending, spec), Instead::Waits))
     }
 
-    /// Messages about the versions without a snapshot that keep any of these bindings from its desired state.
+    /// Messages about the versions without a snapshot that keep any of these bindings from its desired state, and
+    /// about deleted overrides.
     #[must_use]
     pub fn notes(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
         let concerns = |pending: &&Pending| {
@@ -195,6 +205,7 @@ impl Resolved {
             notes.truncate(MAX_NAMED_VERSIONS);
             notes.push("more overrides can't be stored yet".to_owned());
         }
+        notes.extend(self.remarks.iter().take(MAX_NAMED_VERSIONS).cloned());
         notes
     }
 
@@ -238,14 +249,43 @@ impl Resolved {
         named_by(spec).into_iter().map(version).collect()
     }
 
-    /// The effect of a binding's overrides on its cluster; none if it has no overrides.
+    /// The effect of a binding's overrides with the current labels of its cluster; none if it has no overrides.
     #[must_use]
     pub fn effect(&self, spec: &BindingSpec) -> Option<Effect> {
+        self.effect_with(spec, self.labels(&spec.target_cluster))
+    }
+
+    /// The effect that a binding asks for. A changed label may still wait for its rollout.
+    pub(crate) fn effect_of(&self, binding: &Binding) -> Option<Effect> {
+        granted(binding).or_else(|| {
+            let labels = labels_for(binding, self.labels(&binding.spec.target_cluster));
+            self.effect_with(&binding.spec, &labels)
+        })
+    }
+
+    pub(crate) fn effect_with(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
         let found = self.versions(spec);
         let placement = self.placement.as_ref().filter(|_| !found.is_empty())?;
-        let cluster = &spec.target_cluster;
-        let effects = effects_of(placement, &found, cluster, self.labels(cluster));
+        let effects = effects_of(placement, &found, &spec.target_cluster, labels);
         Some(Effect::of(&effects))
+    }
+
+    /// For each of these clusters, the labels on which an override can depend; empty if none depends on any label. A
+    /// rule can use only labels whose keys it spells out.
+    pub(crate) fn relevant_labels<'a>(
+        &self,
+        clusters: impl Iterator<Item = &'a str>,
+    ) -> Vec<(String, Labels)> {
+        let rules: String = self.known.values().map(Version::rules_text).collect();
+        if !rules.contains("labelSelector") && !rules.contains("MEMBER-CLUSTER-LABEL-KEY") {
+            return Vec::new();
+        }
+        let relevant = |cluster: &str| {
+            let mut labels = self.labels(cluster).clone();
+            labels.retain(|key, _| rules.contains(key.as_str()));
+            (cluster.to_owned(), labels)
+        };
+        clusters.map(relevant).collect()
     }
 
     fn cluster<'a>(&'a self, name: &'a str) -> Cluster<'a> {
@@ -255,7 +295,8 @@ impl Resolved {
         }
     }
 
-    fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
+    /// The current labels of a cluster.
+    pub(crate) fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
         static NONE: BTreeMap<String, String> = BTreeMap::new();
         let found = self
             .clusters

@@ -63,6 +63,15 @@ impl Version {
         }
     }
 
+    /// Its rules, as JSON.
+    pub(super) fn rules_text(&self) -> String {
+        let policy = match self {
+            Self::Cluster(snapshot) => &snapshot.spec.override_spec.policy,
+            Self::Namespaced(snapshot) => &snapshot.spec.override_spec.policy,
+        };
+        serde_json::json!(policy).to_string()
+    }
+
     /// The content of the version.
     #[must_use]
     pub fn as_override(&self) -> Override<'_> {

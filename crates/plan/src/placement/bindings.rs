@@ -25,11 +25,13 @@ use windlass_status::ready;
 use windlass_status::ready::classify;
 
 use super::picture::Picture;
+use super::protection::holds_deselected;
+use super::records;
 use crate::binding_status::kept;
 use crate::binding_status::report::desired_digest;
-use crate::overrides::permission;
 use crate::overrides::permission::Effect;
 use crate::overrides::resolved::{Lists, Resolved};
+use crate::overrides::{permission, pinned};
 use crate::removal;
 use crate::snapshots::{Groups, LatestSnapshot};
 
@@ -179,9 +181,7 @@ impl Digests {
         } else {
             groups.by_name(name)?.1.hash()?
         };
-        let effect = permission::granted(binding)
-            .or_else(|| overrides.effect(&binding.spec))
-            .unwrap_or(Effect::Nothing);
+        let effect = overrides.effect_of(binding).unwrap_or(Effect::Nothing);
         let known = self.known.entry((hash.to_owned(), effect)).or_default();
         let strategy = &binding.spec.apply_strategy;
         if let Some((_, digest)) = known.iter().find(|(known, _)| known == strategy) {
@@ -211,12 +211,13 @@ pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
         plan.wake_at = rolling.wake_at;
     } else {
         for binding in &mut wanted {
-            permission::grant(&mut binding.next, None);
+            records::pin_labels(&picture.overrides, &mut binding.next);
             let never_bound = binding.next.spec.resource_snapshot_name.is_empty();
             binding.gone |= binding.next.spec.state == BindingState::Unscheduled && never_bound;
         }
     }
-    for binding in wanted {
+    for mut binding in wanted {
+        records::copy_overrides(picture, &mut binding.next);
         match binding.live {
             Some(live) if live.metadata.deletion_timestamp.is_some() => {}
             Some(live) if binding.gone => plan.delete.push(live),
@@ -362,6 +363,8 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
         .iter()
         .zip(&names)
         .filter(|(binding, _)| !binding.gone)
+        // Such a binding is never removed, so it must not use up the room of the clusters that replace it.
+        .filter(|(binding, _)| !holds_deselected(&inputs.picture.placement, &binding.next))
         .map(|(binding, name)| {
             rollout_binding(inputs, &apply, &mut digests, (binding, name), period, now)
         })
@@ -482,6 +485,7 @@ fn retarget(
     lists.set(&mut binding.spec);
     let effect = overrides.effect(&binding.spec);
     permission::grant(binding, effect);
+    pinned::unpin(binding);
 }
 
 /// Names of the bindings that use the latest snapshot but lack something else that a rollout updates: overrides and,
@@ -509,7 +513,7 @@ pub fn behind(
             );
             overrides.waits(spec)
                 || Lists::of(spec) != Lists::of(&target.spec)
-                || permission::granted(live) != permission::granted(&target)
+                || overrides.effect_of(live) != permission::granted(&target)
                 || wanted.is_some() && spec.apply_strategy != target.spec.apply_strategy
         })
         .map(|live| live.name_any())

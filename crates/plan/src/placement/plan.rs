@@ -38,7 +38,7 @@ pub fn plan(picture: &Picture) -> PlacementPlan {
     }
     plan.runs = next_steps(picture, &plan);
     for step in &plan.runs.steps {
-        runs::apply(&mut plan.bindings, &picture.bindings, &step.run, &step.plan);
+        runs::apply_step(&mut plan.bindings, picture, step);
     }
     plan.missing = plan.runs.needs_current.then_some(Missing::Current);
     // During a large rollout most reconciles end here, so they don't copy the picture.

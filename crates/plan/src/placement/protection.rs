@@ -5,7 +5,9 @@
 //! | an object is deleted, or no longer selected | it stays as in the latest resource snapshot |
 //! | it is created or selected again | it follows the hub's object again |
 //! | the placement is deleted | everything stays, and the placement waits (`deletion`) |
-//! | the policy no longer picks a cluster, or the cluster leaves | as without protection: the policy decides where resources run |
+//! | an override is deleted with the objects that it changes | it still applies (`overrides::resolved::deleted`) |
+//! | the policy no longer picks a cluster | with the value `all`, the cluster keeps its version; otherwise as without protection |
+//! | a cluster is evicted, or leaves | as without protection |
 //! | the annotation is removed | the postponed deletions continue |
 
 use std::collections::BTreeSet;
@@ -13,10 +15,11 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::Value;
+use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::selection::held::some_of;
@@ -29,6 +32,41 @@ use crate::selection::outcome::{Selection, hash_of};
 pub fn is_protected(placement: &Placement) -> bool {
     let value = placement.annotations().get(labels::DELETION_PROTECTION);
     value.is_some_and(|value| value != "false")
+}
+
+/// Whether protection also holds removals from envelopes and charts, overrides of type Delete, and clusters that the
+/// policy deselects.
+#[must_use]
+pub fn protects_all(placement: &Placement) -> bool {
+    let value = placement.annotations().get(labels::DELETION_PROTECTION);
+    value.is_some_and(|value| value == "all")
+}
+
+/// Whether a binding stays although the policy has deselected its cluster. The hub still delivers its last version.
+#[must_use]
+pub fn holds_deselected(placement: &Placement, binding: &Binding) -> bool {
+    binding.spec.state == BindingState::Unscheduled && would_hold(placement, binding)
+}
+
+/// Whether a binding stays if the policy deselects its cluster.
+pub(super) fn would_hold(placement: &Placement, binding: &Binding) -> bool {
+    protects_all(placement)
+        && binding.metadata.deletion_timestamp.is_none()
+        && !binding.spec.resource_snapshot_name.is_empty()
+}
+
+/// A message about the deselected clusters that keep their resources; none if there are none.
+pub(super) fn held_clusters(placement: &Placement, bindings: &[Arc<Binding>]) -> Option<String> {
+    let held = bindings.iter().filter(|b| holds_deselected(placement, b));
+    let held: BTreeSet<&str> = held.map(|b| b.spec.target_cluster.as_str()).collect();
+    (!held.is_empty()).then(|| {
+        format!(
+            "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
+             resources there with all their data, evict the clusters or set the annotation {} to true",
+            some_of(held.into_iter()),
+            labels::DELETION_PROTECTION
+        )
+    })
 }
 
 /// Whether nothing may be removed from a cluster, because the placement is being deleted and is protected. The
@@ -58,6 +96,15 @@ impl Protected {
             selection: Arc::clone(&found),
             found,
             kept: None,
+        }
+    }
+
+    /// The objects that are kept.
+    #[must_use]
+    pub fn held(&self) -> Vec<Arc<Manifest>> {
+        match self.kept {
+            Some(_) => missing(&self.found.manifests, &self.selection.manifests),
+            None => Vec::new(),
         }
     }
 
@@ -252,6 +299,7 @@ mod tests {
         for (value, expected) in [
             (None, false),
             (Some("true"), true),
+            (Some("all"), true),
             (Some("false"), false),
             (Some("enabled"), true),
             (Some(""), true),
@@ -261,6 +309,7 @@ mod tests {
             let annotation = value.map(|value| (key, value.to_owned()));
             placement.annotations_mut().extend(annotation);
             assert_eq!(is_protected(&placement), expected, "{value:?}");
+            assert_eq!(protects_all(&placement), value == Some("all"), "{value:?}");
         }
     }
 }

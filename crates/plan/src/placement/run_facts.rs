@@ -14,7 +14,8 @@ use windlass_api::run::{MembershipChanges, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, UpdateRun, UpdateStrategy};
 use windlass_api::{Condition, labels, names};
 use windlass_rollout::run::{
-    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, advance, init, is_initialized,
+    Exceptions, Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, advance_with, init,
+    is_initialized,
 };
 use windlass_scheduler::Schedule;
 use windlass_status::conditions::is_true;
@@ -26,7 +27,8 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::bindings::{Digests, apply_strategy, staying};
 use super::picture::Picture;
-use super::policy;
+use super::protection::would_hold;
+use super::{policy, records};
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
@@ -161,13 +163,21 @@ pub struct Views<'a> {
     bindings: Vec<RunBinding<'a>>,
     members: Vec<Member<'a>>,
     apply: ApplyStrategy,
+    /// Deselected clusters that protection keeps.
+    protected: BTreeSet<&'a str>,
 }
 
 impl<'a> Views<'a> {
     /// Builds the views once for all runs.
     #[must_use]
     pub fn of(facts: &'a RunFacts<'a>) -> Self {
+        let bindings = facts.picture.bindings.iter();
+        let protected = bindings
+            .filter(|binding| would_hold(&facts.picture.placement, binding))
+            .map(|binding| binding.spec.target_cluster.as_str())
+            .filter(|cluster| !facts.selected.contains(cluster));
         Self {
+            protected: protected.collect(),
             bindings: bindings_for_runs(facts),
             members: members(&facts.picture.clusters),
             apply: apply_strategy(facts.picture.strategy()),
@@ -195,6 +205,9 @@ impl<'a> Views<'a> {
             .or_else(|| unresolved(overrides, &facts.selected, &picture.bindings))
             .or_else(|| unknown_strategy(run, strategy, picture.now))
             .or_else(|| unfulfilled(run, facts));
+        // The run must not list protected clusters for removal.
+        let mut bindings = self.bindings.clone();
+        bindings.retain(|binding| !self.protected.contains(&*binding.spec.target_cluster));
         let view = InitView {
             run,
             unfit: unfit.as_deref(),
@@ -206,7 +219,7 @@ impl<'a> Views<'a> {
             snapshot: index.map_or(Snapshot::Missing(&known), Snapshot::Found),
             members: &self.members,
             selected: &facts.selected,
-            bindings: &self.bindings,
+            bindings: &bindings,
             overrides: &|cluster| {
                 let lists = lists(overrides, cluster);
                 (lists.cluster, lists.namespaced)
@@ -237,7 +250,10 @@ impl<'a> Views<'a> {
             unfit: unfit.as_deref(),
             superseded_by,
         };
-        advance(&view, self.facts.picture.now)
+        let mut exceptions = Exceptions::default();
+        exceptions.protected.clone_from(&self.protected);
+        records::note_relabelled(self.facts.picture, run, &mut exceptions);
+        advance_with(&view, &exceptions, self.facts.picture.now)
     }
 }
 

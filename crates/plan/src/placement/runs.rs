@@ -14,13 +14,14 @@ use windlass_rollout::run::{Ask, Init, RunPlan, holder, is_initialized, is_over,
 use super::bindings::BindingPlan;
 use super::open::OpenRun;
 use super::picture::Picture;
+use super::records;
 use super::run_facts::is_final;
 pub use super::run_facts::{
     RunFacts, Views, bindings_for_runs, ended, first_unmet_condition, grace, is_initialized_by,
     lists, members, named_index, on, unfit, unfulfilled, unknown_strategy, unresolved,
     wants_latest,
 };
-use crate::overrides::permission;
+use crate::overrides::{permission, pinned};
 use crate::selection::error::SelectError;
 
 /// What to write for the update runs, in this order.
@@ -272,6 +273,53 @@ pub fn apply(
         );
         binding.annotations_mut().extend([mark]);
     }
+}
+
+/// As [`apply`], and updates what the moved bindings record about their overrides.
+pub(super) fn apply_step(plan: &mut BindingPlan, picture: &Picture, step: &RunStep) {
+    apply(plan, &picture.bindings, &step.run, &step.plan);
+    let moved: HashSet<&String> = step.plan.moves.iter().map(|to| &to.binding).collect();
+    if moved.is_empty() {
+        return;
+    }
+    let live = picture.bindings.iter();
+    let live: HashMap<String, &Arc<Binding>> = live
+        .map(|binding| (binding.name_any(), binding))
+        .filter(|(name, _)| moved.contains(name))
+        .collect();
+    let is_back = step.plan.status.rollback_status.is_some();
+    let mut recorded = pinned::of_run(&step.run);
+    for next in &mut plan.replace {
+        let Some(live) = live.get(&next.name_any()) else {
+            continue;
+        };
+        let cluster = &live.spec.target_cluster;
+        let labels = recorded.remove(cluster).unwrap_or_else(|| {
+            let mut clusters = picture.clusters.iter();
+            let known = clusters.find(|known| known.metadata.name.as_ref() == Some(cluster));
+            known
+                .map(|known| known.labels().clone())
+                .unwrap_or_default()
+        });
+        records::pin_moved((&step.run, is_back), live, next, labels);
+        records::copy_overrides(picture, next);
+    }
+}
+
+/// The run with the cluster labels that it will roll out, if this step initializes it and they must be written. That
+/// write comes before the status.
+#[must_use]
+pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
+    if is_initialized(&step.run) || !is_initialized_by(&step.plan.status) {
+        return None;
+    }
+    let mut runs = picture.runs.iter();
+    let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
+    let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
+    let stages = step.plan.status.stages_status.iter().flatten();
+    let clusters = stages.flat_map(|stage| &stage.clusters);
+    let labels = overrides.relevant_labels(clusters.map(|cluster| &*cluster.cluster_name));
+    pinned::on_run(&step.run, labels)
 }
 
 /// The earlier of two moments.

@@ -25,13 +25,14 @@ use windlass_status::transitions::{
 use super::bindings::{Digests, behind};
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
-use super::protection::is_protected;
-use super::readiness;
+use super::protection::{held_clusters, is_protected};
 use super::writes::PlacementPlan;
+use super::{readiness, records};
 use crate::cluster::is_push;
 use crate::identifier::identifier;
 use crate::report_back::{self, ReportBackMode};
 use crate::selection::error::SelectError;
+use crate::selection::held::some_of;
 use crate::snapshots::LatestSnapshot;
 
 /// Bytes of status per second and placement.
@@ -375,9 +376,11 @@ fn pushed(picture: &Picture) -> Vec<&str> {
 fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
     let type_ = placement_deletion_held(Scope::of(&*picture.placement));
     let list = status.conditions.get_or_insert_default();
-    match &picture.kept {
+    let clusters = held_clusters(&picture.placement, &picture.bindings);
+    let held = picture.kept.iter().cloned().chain(clusters);
+    match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
         None => drop(remove(list, type_)),
-        Some(kept) => {
+        Some(message) => {
             let condition = NewCondition {
                 type_,
                 status: Status::True,
@@ -385,7 +388,7 @@ fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
                     true => DELETION_PROTECTED,
                     false => DELETION_NOT_REQUESTED,
                 },
-                message: kept.clone(),
+                message,
                 observed_generation: picture.placement.metadata.generation,
             };
             set(list, condition, picture.now);
@@ -461,13 +464,21 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 }
 
 /// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
-/// written; under External, clusters that keep their resources although they are no longer selected.
+/// written; under External, changed labels that wait for a run, and clusters that keep their resources although they
+/// are no longer selected.
 fn notes(picture: &Picture) -> Vec<String> {
     let mut notes = picture.idle.clone();
     if let Writes::Rejected(why) = &picture.writes {
         notes.push(format!("can't write a binding: {why}"));
     }
     if picture.is_external() {
+        let relabelled = records::relabelled(picture);
+        if !relabelled.is_empty() {
+            notes.push(format!(
+                "the labels of {} have changed; overrides use the earlier labels there until the next update run",
+                some_of(relabelled.into_iter())
+            ));
+        }
         let left: BTreeSet<String> = picture
             .bindings
             .iter()

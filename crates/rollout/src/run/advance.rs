@@ -11,7 +11,7 @@ use windlass_api::scoped::UpdateRun;
 use super::pass::{NAMED, Pass, Verdict};
 use super::stage::fail_stage;
 use super::stamp::{self, Stamp};
-use super::view::{RunPlan, RunView};
+use super::view::{Exceptions, RunPlan, RunView};
 use super::walk::{self, Clusters, Found, is_skipped};
 use super::{back, init, removal, stage};
 
@@ -89,6 +89,12 @@ pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 /// nothing, and wait times continue.
 #[must_use]
 pub fn advance(view: &RunView<'_>, now: Timestamp) -> RunPlan {
+    advance_with(view, &Exceptions::default(), now)
+}
+
+/// As [`advance`], with exceptions for some clusters.
+#[must_use]
+pub fn advance_with(view: &RunView<'_>, exceptions: &Exceptions<'_>, now: Timestamp) -> RunPlan {
     let mut plan = RunPlan {
         status: view.run.status.clone().unwrap_or_default(),
         ..RunPlan::default()
@@ -102,12 +108,17 @@ pub fn advance(view: &RunView<'_>, now: Timestamp) -> RunPlan {
     };
     let mut status = std::mem::take(&mut plan.status);
     stamp.renew(&mut status);
-    decide(view, stamp, &mut status, &mut plan);
+    decide((view, exceptions), stamp, &mut status, &mut plan);
     plan.status = status;
     plan
 }
 
-fn decide(view: &RunView<'_>, stamp: Stamp, status: &mut UpdateRunStatus, plan: &mut RunPlan) {
+fn decide(
+    (view, exceptions): (&RunView<'_>, &Exceptions<'_>),
+    stamp: Stamp,
+    status: &mut UpdateRunStatus,
+    plan: &mut RunPlan,
+) {
     if let Some(by) = view.superseded_by {
         let message = format!(
             "Update run {by} has taken over placement {}",
@@ -147,7 +158,7 @@ fn decide(view: &RunView<'_>, stamp: Stamp, status: &mut UpdateRunStatus, plan: 
     };
     let pass = Pass {
         view,
-        clusters: Clusters::new(view),
+        clusters: Clusters::new(view, exceptions),
         stamp,
         snapshot: names::master_snapshot(&view.run.spec.placement_name, index),
         apply: status.applied_strategy.clone().unwrap_or_default(),

@@ -25,7 +25,7 @@ mod threshold;
 mod view;
 mod walk;
 
-pub use advance::{advance, fail, hold, is_initialized, is_over};
+pub use advance::{advance, advance_with, fail, hold, is_initialized, is_over};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
-pub use view::{Ask, Member, Move, RunBinding, RunPlan, RunView, Target};
+pub use view::{Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target};

@@ -53,6 +53,14 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
     }
     let mut found = Found::default();
     for cluster in stage.clusters.iter_mut().filter(|cluster| is_open(cluster)) {
+        let protected = &pass.clusters.exceptions.protected;
+        if protected.contains(cluster.cluster_name.as_str()) {
+            let message =
+                "The placement no longer selects the cluster, but protection keeps its resources";
+            let reason = RunReason::ClusterNotSelected;
+            set(pass.stamp, cluster, RunCondition::Skipped, reason, message);
+            continue;
+        }
         let Some(bindings) = doomed.get(cluster.cluster_name.as_str()) else {
             close(pass, cluster);
             continue;

@@ -37,6 +37,18 @@ pub struct RunView<'a> {
     pub superseded_by: Option<&'a str>,
 }
 
+/// Clusters for which the specs of their bindings don't show what a run must do.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Exceptions<'a> {
+    /// The run's labels change the effect of their overrides, so it updates them even if they have its snapshots.
+    pub relabelled: BTreeSet<&'a str>,
+    /// The run has changed the effect of their overrides in that way, so a rollback must undo that.
+    pub relabelled_back: BTreeSet<&'a str>,
+    /// They are no longer selected, but protection keeps their resources.
+    pub protected: BTreeSet<&'a str>,
+}
+
 /// A member cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Member<'a> {

@@ -10,7 +10,7 @@ use windlass_status::ready::Readiness;
 
 use super::stamp::{self, Stamp};
 use super::threshold::{Judgement, judge, pending_message};
-use super::view::{RunBinding, RunPlan, RunView, Version, is_fresh};
+use super::view::{Exceptions, RunBinding, RunPlan, RunView, Version, is_fresh};
 
 /// A cluster that takes longer is reported.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -23,6 +23,7 @@ pub struct Clusters<'a> {
     members: BTreeSet<&'a str>,
     selected: &'a BTreeSet<&'a str>,
     is_settled: bool,
+    pub exceptions: &'a Exceptions<'a>,
 }
 
 /// The place of a cluster.
@@ -37,7 +38,7 @@ pub enum Place<'a> {
 
 impl<'a> Clusters<'a> {
     /// Reads a view. If a cluster has two bindings, the one that is rolled out counts, whatever their order.
-    pub fn new(view: &RunView<'a>) -> Self {
+    pub fn new(view: &RunView<'a>, exceptions: &'a Exceptions<'a>) -> Self {
         let mut bindings: BTreeMap<&str, &RunBinding<'a>> = BTreeMap::new();
         let live = view
             .bindings
@@ -60,6 +61,7 @@ impl<'a> Clusters<'a> {
             members: view.members.iter().map(|member| member.name).collect(),
             selected: view.selected,
             is_settled: view.is_settled,
+            exceptions,
         }
     }
 
@@ -116,6 +118,18 @@ pub struct Walk<'a> {
     pub is_forward: bool,
     /// Maximum length of a message about one cluster, in bytes of JSON.
     pub longest: usize,
+}
+
+impl Walk<'_> {
+    /// Whether a cluster's binding must be written because of labels, whichever snapshots it names.
+    fn is_relabelled(&self, cluster: &ClusterStatus) -> bool {
+        let exceptions = self.clusters.exceptions;
+        let clusters = match self.is_forward {
+            true => &exceptions.relabelled,
+            false => &exceptions.relabelled_back,
+        };
+        clusters.contains(cluster.cluster_name.as_str())
+    }
 }
 
 /// The direction of a walk.
@@ -200,7 +214,9 @@ fn follow(
         Place::Bound(binding) => binding,
     };
     let version = way.version(cluster);
-    if !version.is_asked_by(binding.spec) {
+    // If the run has started a cluster without a change, a label that changes later waits for the next run.
+    let is_change = !walk.is_forward || cluster.previous.is_some();
+    if !version.is_asked_by(binding.spec) || is_change && walk.is_relabelled(cluster) {
         if !way.is_unwritten(cluster, binding) {
             let message = format!(
                 "Somebody else changed binding {} while the run was updating the cluster",
@@ -303,7 +319,7 @@ fn begin_with(
         }
         Place::Bound(binding) => binding,
     };
-    let has = way.version(cluster).is_asked_by(binding.spec);
+    let has = way.version(cluster).is_asked_by(binding.spec) && !walk.is_relabelled(cluster);
     let now = walk.stamp.now;
     if has && walk.may_begin && judge(binding, None, now, now) == Judgement::Done {
         start(walk, cluster);

@@ -15,6 +15,8 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Target;
 use windlass_member::preview::Question;
 use windlass_plan::content::{Content, hashes_of};
+use windlass_plan::overrides::copies::copy_of;
+use windlass_plan::overrides::pinned::labels_for;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
@@ -95,6 +97,7 @@ impl Delivery {
         let mut overrides = Vec::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;
+            let version = version.or_else(|error| copy_of(&self.binding, &key).ok_or(error));
             overrides.push(Ok(
                 version.map_err(|error| unread("override snapshots", error))?
             ));
@@ -109,7 +112,7 @@ impl Delivery {
             &content,
             &overrides,
             &spec.target_cluster,
-            &labels,
+            &labels_for(&self.binding, &labels),
             self.filter.confinement(),
         ) {
             Ok(manifests) => Ok((content.index, manifests)),

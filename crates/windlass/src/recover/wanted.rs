@@ -14,6 +14,7 @@ use windlass_hub::caches::overrides::Overrides;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::{ApiFilter, Confinement};
 use windlass_plan::content::Content;
+use windlass_plan::overrides::pinned::labels_for;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render;
 use windlass_plan::render::{Origin, Refusal};
@@ -84,9 +85,10 @@ impl Wanted {
         let versions = self
             .overrides
             .as_ref()
-            .map(|overrides| overrides.versions_of(&binding.spec))
+            .map(|overrides| overrides.versions_for(binding))
             .unwrap_or_default();
         let cluster = &binding.spec.target_cluster;
+        let labels = &labels_for(binding, labels);
         render::manifests(content, &versions, cluster, labels, &self.confinement).map_err(
             |refusal| match refusal {
                 Refusal::Override(why) | Refusal::Content(why) => why,

@@ -1,6 +1,6 @@
 //! Which override snapshots a binding must refer to, and the effect of those that it refers to.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
@@ -8,6 +8,7 @@ use windlass_api::binding::BindingSpec;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
+use windlass_plan::overrides::copies::copy_of;
 use windlass_plan::overrides::missing::{Missing, Pending};
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::overrides::version::Version;
@@ -84,7 +85,10 @@ impl Overrides {
         if current.is_empty() && named.is_empty() && pending.is_empty() {
             return Resolved::default();
         }
-        let named = named.iter().filter_map(|key| self.version(key));
+        let named = named.iter().filter_map(|key| {
+            let copy = || bindings.iter().find_map(|binding| copy_of(binding, key));
+            self.version(key).or_else(copy)
+        });
         Resolved::new(
             placement.clone(),
             current,
@@ -145,5 +149,31 @@ impl Overrides {
     pub fn versions_of(&self, spec: &BindingSpec) -> Vec<Result<Version, Missing>> {
         let version = |key: ObjectKey| self.version(&key).ok_or_else(|| self.missing(key));
         named_by(spec).into_iter().map(version).collect()
+    }
+
+    /// The same, with the binding's own copies in the place of deleted snapshots.
+    #[must_use]
+    pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
+        let copy = |missing: Missing| copy_of(binding, &missing.key).ok_or(missing);
+        let versions = self.versions_of(&binding.spec).into_iter();
+        versions.map(|version| version.or_else(copy)).collect()
+    }
+
+    /// The deleted overrides that bindings still name, each with the last of its named snapshots.
+    pub(crate) fn deleted(
+        &self,
+        resolved: &Resolved,
+        bindings: &[Arc<Binding>],
+    ) -> BTreeMap<ObjectKey, ObjectKey> {
+        fn is_deleted<K: Cached>(all: &Overrides, key: &ObjectKey) -> bool {
+            let found = K::caches(all).0.get(key);
+            found.is_none_or(|found| found.meta().deletion_timestamp.is_some())
+        }
+        let mut dropped = resolved.dropped(bindings);
+        dropped.retain(|key, _| match key.namespace.is_empty() {
+            true => is_deleted::<ClusterResourceOverride>(self, key),
+            false => is_deleted::<ResourceOverride>(self, key),
+        });
+        dropped
     }
 }

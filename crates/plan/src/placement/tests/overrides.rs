@@ -19,6 +19,7 @@ use windlass_status::digest::Digest;
 use super::bindings::{Fleet, is_quiet, snapshot};
 use crate::binding_status::refused;
 use crate::overrides::permission::{granted as given, must_wait};
+use crate::overrides::pinned::labels_for;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
 use crate::placement::bindings::{behind, digest_of};
@@ -476,18 +477,65 @@ fn what_runs_without_leave_is_given_it() {
     assert!(is_quiet(&fleet.plan()));
 }
 
-/// The external controller decides when to roll out. The current labels apply.
+/// A binding of an earlier release has no record of labels. It gets one, and nothing else happens.
 #[test]
-fn under_external_labels_count_at_once() {
+fn under_external_a_changed_label_changes_nothing() {
     let mut fleet = rolling();
     let version = cro("o-0", &[track_rule()]);
     fleet.overrides = resolved(from_ref(&version), &[]);
     fleet.carry_out();
+    let asked = |fleet: &Fleet| -> Vec<_> {
+        let live = fleet.live.values();
+        live.map(|b| digest_of(b, &Groups::default(), &fleet.latest, &fleet.overrides))
+            .collect()
+    };
+    let before = asked(&fleet);
+    for binding in fleet.live.values_mut() {
+        binding.metadata.annotations = None;
+    }
     fleet.strategy.type_ = Some(RolloutStrategyType::External);
     fleet.carry_out();
-    assert!(fleet.live.values().all(|binding| given(binding).is_none()));
+    assert_eq!(asked(&fleet), before);
     fleet.overrides = resolved_on(from_ref(&version), &[], "canary");
-    assert_eq!(delivered(&fleet), ["a", "b", "c"]);
+    assert!(is_quiet(&fleet.plan()));
+    assert_eq!(asked(&fleet), before);
+    // Another tool rolls out a version, which gets the current labels.
+    fleet.latest = snapshot(1);
+    let moved = &mut fleet.live.get_mut("a").unwrap().spec;
+    moved.resource_snapshot_name = snapshot(1).name;
+    assert_eq!(fleet.carry_out().replace.len(), 1);
+    let track =
+        |cluster: &str| labels_for(&fleet.live[cluster], &Default::default())["track"].clone();
+    assert_eq!([track("a"), track("b")], ["canary", "stable"]);
+}
+
+#[test]
+fn a_label_that_waits_for_its_turn_still_waits_under_external() {
+    let mut fleet = rolling();
+    let version = cro("o-0", &[track_rule()]);
+    fleet.overrides = resolved(from_ref(&version), &[]);
+    fleet.carry_out();
+    fleet.report(&["a", "b", "c"]);
+    fleet.overrides = resolved_on(from_ref(&version), &[], "canary");
+    fleet.carry_out();
+    fleet.strategy.type_ = Some(RolloutStrategyType::External);
+    fleet.carry_out();
+    assert_eq!(delivered(&fleet), ["a"]);
+    assert_eq!(given(&fleet.live["a"]), None);
+}
+
+#[test]
+fn clusters_wait_for_a_kept_override_whose_snapshot_is_lost() {
+    let mut fleet = rolling();
+    fleet.overrides = resolved(&[ro("app", "o-0", &[rule(&["a"], "1")])], &[]);
+    fleet.carry_out();
+    fleet.report(&["a", "b", "c"]);
+    let bindings: Vec<_> = fleet.live.values().cloned().map(Arc::new).collect();
+    fleet.overrides = resolved(&[], &[]);
+    assert!(!is_quiet(&fleet.plan()));
+    for deleted in &fleet.overrides.dropped(&bindings) {
+        fleet.overrides.keep(deleted, &bindings);
+    }
     assert!(is_quiet(&fleet.plan()));
 }
 

@@ -1,0 +1,55 @@
+//! What a placement's actor remembers about deleted overrides. After a restart, their clusters only wait again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use windlass_api::ObjectKey;
+use windlass_cluster::clock::{self, Instant};
+use windlass_render::manifest::Manifest;
+
+/// Minimum time until the next check, because a reconcile that can't select anything leaves a due check undone.
+const SHORTEST: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Default)]
+pub(super) struct DeletedOverrides {
+    /// The objects that the last selection has held. Their overrides stay with them.
+    pub(super) held: Vec<Arc<Manifest>>,
+    /// The other deleted overrides that bindings still name.
+    pub(super) states: BTreeMap<ObjectKey, Deletion>,
+}
+
+/// What is known about the deletion of an override.
+#[derive(Clone, Copy)]
+pub(super) enum Deletion {
+    /// Other deletions may follow until that moment.
+    Recent(Instant),
+    /// Its Namespace is deleted, too. The hub checks that again at that moment.
+    WithNamespace(Instant),
+    /// Nothing else was deleted.
+    Alone,
+}
+
+impl Deletion {
+    pub(super) const fn until(self) -> Option<Instant> {
+        match self {
+            Self::Recent(until) | Self::WithNamespace(until) => Some(until),
+            Self::Alone => None,
+        }
+    }
+}
+
+impl DeletedOverrides {
+    /// How long until the next check.
+    pub(super) fn wait(&self) -> Option<Duration> {
+        let next = self
+            .states
+            .values()
+            .filter_map(|state| state.until())
+            .min()?;
+        Some(
+            next.saturating_duration_since(clock::monotonic())
+                .max(SHORTEST),
+        )
+    }
+}

@@ -1,0 +1,119 @@
+//! The cluster labels that overrides see under strategy External.
+//!
+//! The effect of an override depends on a cluster's labels, and labels change without an update run. So a binding
+//! records the labels with which it got its version, and its overrides see those until the next run. A run records the
+//! labels when it starts, as it does with everything else that it rolls out.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use kube_core::ResourceExt;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use windlass_api::binding::BindingSpec;
+use windlass_api::collections::CollectMap;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_status::digest::Digest;
+
+use crate::owner::named_by;
+
+/// Annotation on a binding or an update run, with the recorded labels.
+pub const CLUSTER_LABELS: &str = "windlass.dev/cluster-labels";
+/// Maximum size of a run's record: half of what all annotations of an object may have.
+const LARGEST: usize = 128 * 1024;
+
+pub(crate) type Labels = BTreeMap<String, String>;
+
+/// The record on a binding.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// Identifies the snapshots that the binding named. If another tool changes them, that is a rollout, too, and the
+    /// record no longer counts.
+    version: String,
+    pub(crate) labels: Labels,
+    /// The labels before the last run, for its rollback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) before: Option<Labels>,
+}
+
+fn version_of(spec: &BindingSpec) -> String {
+    let overrides: Vec<String> = named_by(spec).iter().map(ToString::to_string).collect();
+    let mut text = Digest::of_json(&json!([spec.resource_snapshot_name, overrides])).to_string();
+    text.truncate(8);
+    text
+}
+
+/// The record for the version that a binding asks for.
+pub(crate) fn record_of(binding: &Binding) -> Option<Record> {
+    let record: Record = serde_json::from_str(binding.annotations().get(CLUSTER_LABELS)?).ok()?;
+    (record.version == version_of(&binding.spec)).then_some(record)
+}
+
+/// The labels that the overrides of a binding see. `current` are those that its cluster has now.
+#[must_use]
+pub fn labels_for<'a>(
+    binding: &Binding,
+    current: &'a BTreeMap<String, String>,
+) -> Cow<'a, BTreeMap<String, String>> {
+    record_of(binding).map_or(Cow::Borrowed(current), |record| Cow::Owned(record.labels))
+}
+
+/// Records labels for the version that a binding asks for, unless nothing can depend on them.
+pub(crate) fn pin(binding: &mut Binding, labels: Labels, before: Option<Labels>) {
+    if named_by(&binding.spec).is_empty() && before.is_none() {
+        return unpin(binding);
+    }
+    let record = Record {
+        version: version_of(&binding.spec),
+        labels,
+        before,
+    };
+    let annotation = (CLUSTER_LABELS.to_owned(), json!(record).to_string());
+    binding.annotations_mut().extend([annotation]);
+}
+
+pub(crate) fn unpin(binding: &mut Binding) {
+    if let Some(annotations) = &mut binding.metadata.annotations {
+        annotations.remove(CLUSTER_LABELS);
+    }
+}
+
+/// Clusters with the same labels, in the record on a run.
+#[derive(Serialize, Deserialize)]
+struct Alike {
+    labels: Labels,
+    clusters: Vec<String>,
+}
+
+/// The labels that a run has recorded, by cluster. For any other cluster, the current labels count.
+pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
+    let text = run.annotations().get(CLUSTER_LABELS);
+    let groups: Option<Vec<Alike>> = text.and_then(|text| serde_json::from_str(text).ok());
+    let each = |Alike { labels, clusters }| {
+        let clusters = clusters.into_iter();
+        clusters.map(move |cluster| (cluster, labels.clone()))
+    };
+    groups.into_iter().flatten().flat_map(each).collect_map()
+}
+
+/// The run with a record of these labels; none if it already has that record.
+pub(crate) fn on_run(run: &UpdateRun, clusters: Vec<(String, Labels)>) -> Option<UpdateRun> {
+    let mut groups: BTreeMap<Labels, Vec<String>> = BTreeMap::new();
+    for (cluster, labels) in clusters {
+        groups.entry(labels).or_default().push(cluster);
+    }
+    let groups: Vec<Alike> = groups
+        .into_iter()
+        .map(|(labels, clusters)| Alike { labels, clusters })
+        .collect();
+    let text = Some(json!(groups).to_string());
+    let text = text.filter(|text| !groups.is_empty() && text.len() <= LARGEST);
+    if run.annotations().get(CLUSTER_LABELS) == text.as_ref() {
+        return None;
+    }
+    let mut changed = run.clone();
+    let annotations = changed.annotations_mut();
+    annotations.remove(CLUSTER_LABELS);
+    annotations.extend(text.map(|text| (CLUSTER_LABELS.to_owned(), text)));
+    Some(changed)
+}

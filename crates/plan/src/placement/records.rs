@@ -1,0 +1,104 @@
+//! What a binding records so that its overrides keep their effect: the cluster's labels under strategy External, and
+//! copies of the overrides under protection.
+
+use std::collections::BTreeSet;
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::labels;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_rollout::run::Exceptions;
+use windlass_status::freshness::lag;
+
+use super::picture::Picture;
+use super::protection::is_protected;
+use crate::overrides::resolved::Resolved;
+use crate::overrides::{copies, permission, pinned};
+
+/// Under strategy External, fixes the labels of a binding that has no record of them. Its effect stays the same.
+pub(super) fn pin_labels(overrides: &Resolved, binding: &mut Binding) {
+    // The placement had strategy RollingUpdate, and a changed label was waiting for its turn. The old labels are
+    // unknown, so the permission makes it wait on. If the spec has changed instead, another tool has rolled it out.
+    let granted = permission::granted(binding);
+    if granted.is_some() && granted != overrides.effect(&binding.spec) && lag(binding) == 0 {
+        return;
+    }
+    permission::grant(binding, None);
+    if pinned::record_of(binding).is_none() {
+        let labels = overrides.labels(&binding.spec.target_cluster).clone();
+        pinned::pin(binding, labels, None);
+    }
+}
+
+/// Copies the overrides of a protected placement onto its binding. Without protection, a copy stays while the binding
+/// names it, because the original may be gone.
+pub(super) fn copy_overrides(picture: &Picture, binding: &mut Binding) {
+    let is_protected = is_protected(&picture.placement);
+    if !is_protected && !binding.annotations().contains_key(copies::OVERRIDE_COPIES) {
+        return;
+    }
+    let named = picture.overrides.versions(&binding.spec);
+    let mut named: Vec<_> = named.into_iter().flatten().collect();
+    named.retain(|version| is_protected || copies::copy_of(binding, &version.key()).is_some());
+    copies::set(binding, named.into_iter());
+}
+
+fn is_moved_by(binding: &Binding, run: &UpdateRun) -> bool {
+    binding.annotations().get(labels::MOVED_BY_RUN) == run.metadata.uid.as_ref()
+}
+
+/// Adds the clusters that a run must update even if they have its snapshots, because other labels change the effect of
+/// their overrides.
+pub(super) fn note_relabelled<'a>(
+    picture: &'a Picture,
+    run: &UpdateRun,
+    exceptions: &mut Exceptions<'a>,
+) {
+    let (overrides, recorded) = (&picture.overrides, pinned::of_run(run));
+    for binding in &picture.bindings {
+        let cluster = binding.spec.target_cluster.as_str();
+        let changes =
+            |labels| overrides.effect_of(binding) != overrides.effect_with(&binding.spec, labels);
+        if !is_moved_by(binding, run) {
+            if changes(recorded.get(cluster).unwrap_or(overrides.labels(cluster))) {
+                exceptions.relabelled.insert(cluster);
+            }
+        } else if let Some(before) = pinned::record_of(binding).and_then(|record| record.before)
+            && overrides.effect_of(binding) != overrides.effect_with(&binding.spec, &before)
+        {
+            exceptions.relabelled_back.insert(cluster);
+        }
+    }
+}
+
+/// Records on a binding that a run moves which labels count from now on. `live` is the binding before the move, and
+/// `labels` are those that the run rolls out.
+pub(super) fn pin_moved(
+    (run, is_back): (&UpdateRun, bool),
+    live: &Binding,
+    next: &mut Binding,
+    labels: pinned::Labels,
+) {
+    let (old, before) = match pinned::record_of(live) {
+        Some(record) => (Some(record.labels), record.before),
+        None => (None, None),
+    };
+    if is_back {
+        let before = before.filter(|_| is_moved_by(live, run));
+        pinned::pin(next, before.or(old).unwrap_or(labels), None);
+    } else {
+        pinned::pin(next, labels, old);
+    }
+}
+
+/// The selected clusters on which the current labels would change the effect of overrides.
+pub(super) fn relabelled(picture: &Picture) -> BTreeSet<&str> {
+    let overrides = &picture.overrides;
+    let bindings = picture.bindings.iter();
+    bindings
+        .filter(|binding| binding.metadata.deletion_timestamp.is_none())
+        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
+        .filter(|binding| overrides.effect_of(binding) != overrides.effect(&binding.spec))
+        .map(|binding| binding.spec.target_cluster.as_str())
+        .collect()
+}
