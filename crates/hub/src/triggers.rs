@@ -46,10 +46,12 @@ use windlass_member::claim;
 use windlass_member::watches::Wake;
 use windlass_plan::binding_status::clock::is_under_way;
 use windlass_plan::cluster_change::ClusterChange;
+use windlass_plan::overrides::copies::OVERRIDE_COPIES;
 use windlass_plan::overrides::permission;
+use windlass_plan::overrides::pinned::CLUSTER_LABELS;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
-use windlass_plan::placement::protection::is_protected;
 use windlass_plan::removal::is_confirmed;
+use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names::placements_of;
@@ -129,7 +131,9 @@ impl Triggers {
             && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
             && old.metadata.finalizers == new.metadata.finalizers
             && old.metadata.uid == new.metadata.uid
-            && is_protected(old) == is_protected(new)
+            && [labels::DELETION_PROTECTION, DELETE_HELD]
+                .iter()
+                .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
             && is_confirmed(old) == is_confirmed(new)
     }
 
@@ -187,8 +191,7 @@ impl Triggers {
         let (Some(old), Some(new)) = (&change.old, &change.new) else {
             return true;
         };
-        let replaced =
-            |binding: &Binding| binding.annotations().get(labels::REPLACE_VERSION).cloned();
+        let differs = |key: &str| old.annotations().get(key) != new.annotations().get(key);
         let own = &self.queues.own;
         old.spec != new.spec
             || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
@@ -196,7 +199,7 @@ impl Triggers {
             // Delivery waits for its finalizer, which is missing after a reinstallation.
             || old.finalizers().len() < new.finalizers().len()
             || permission::granted(old) != permission::granted(new)
-            || replaced(old) != replaced(new)
+            || [labels::REPLACE_VERSION, CLUSTER_LABELS, OVERRIDE_COPIES].into_iter().any(differs)
             // The hub must correct a status that somebody else wrote.
             || old.status != new.status && !own.has(change, |new| new.status.as_ref())
     }

@@ -7,7 +7,8 @@
 pub mod actor;
 pub mod copy;
 pub mod debounce;
-pub mod decision;
+mod decision;
+pub mod deleted_overrides;
 mod deletion;
 pub mod evictions;
 #[cfg(test)]
@@ -15,8 +16,7 @@ mod held_test;
 mod missing;
 mod overrides;
 mod picture;
-pub mod protection;
-mod reconcile;
+pub mod reconcile;
 mod runs;
 pub mod snapshot_marks;
 mod state;

@@ -23,7 +23,7 @@ use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::{Protected, is_protected, manifests};
+use windlass_plan::placement::protection::{Protected, is_protected};
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
@@ -32,6 +32,7 @@ use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_render::Placed;
+use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 
 use super::HubState;
@@ -79,17 +80,22 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
         (Groups::default(), Vec::new(), Vec::new())
     };
     let filter = proposal.filter.with_renders(renders(client).await?);
-    let mut kept = None;
+    let (mut kept, mut held) = (None, Vec::new());
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
-        Ok(found) => {
-            let protected = protected(client, &placement, &groups, found).await?;
+        Ok(protected) => {
+            held.extend(
+                is_protected(&placement)
+                    .then(|| protected.held())
+                    .into_iter()
+                    .flatten(),
+            );
             kept = protected.kept;
             Ok(Arc::unwrap_or_clone(protected.selection))
         }
         Err(error) => Err(error),
     };
     let (overrides, pending, meant) = match &selection {
-        Ok(selection) => overrides(client, &key, selection, &bindings, &clusters).await?,
+        Ok(selection) => overrides(client, &key, (selection, &held), &bindings, &clusters).await?,
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };
     let unreachable = clusters
@@ -242,7 +248,7 @@ async fn selected(
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Result<Selection, SelectError>, ApiError> {
+) -> Result<Result<Protected, SelectError>, ApiError> {
     if placement.metadata.deletion_timestamp.is_some() {
         // The kinds of the selected resources may no longer exist.
         let message = "the placement is being deleted".to_owned();
@@ -255,38 +261,14 @@ async fn selected(
     })
 }
 
-/// The resources that the selectors find, plus those that protection keeps from the latest snapshot.
-async fn protected(
-    client: &Client,
-    placement: &Placement,
-    groups: &Groups,
-    found: Selection,
-) -> Result<Protected, ApiError> {
-    let found = Arc::new(found);
-    let latest = groups.latest().filter(|_| is_protected(placement));
-    let Some((_, latest)) = latest.filter(|(_, g)| g.hash() != Some(&found.hash.to_string()))
-    else {
-        return Ok(Protected::nothing(found));
-    };
-    let namespace = placement.namespace().unwrap_or_default();
-    let api: Api<Snapshot> = api_in(client.clone(), &namespace);
-    let mut objects = Vec::new();
-    for part in latest.objects() {
-        let part = api.get(&part.name_any()).await;
-        let part = part.map_err(ApiError::from_kube)?.spec;
-        objects.extend(part.selected_resources.into_iter().map(|raw| raw.0));
-    }
-    Ok(Protected::of(found, &manifests(objects)))
-}
-
-/// The resources that the placement selects. The watches for this end afterwards.
+/// The resources that the placement selects or holds. The watches for this end afterwards.
 async fn select(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Selection, SelectError> {
+) -> Result<Protected, SelectError> {
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
     let resources = Resources::with_filter(
@@ -306,13 +288,12 @@ async fn select(
             )
             .await;
         let Err(SelectError::Pending(what)) = selection else {
-            let mut selection = selection?;
             let latest = groups.latest().map(|(_, group)| group);
-            selection.hash = resources
-                .hash_in(key, latest, &selection)
-                .await
-                .map_err(|error| unanswered(&error))?;
-            return Ok(selection);
+            let all = resources.with_held(placement, latest, Arc::new(selection?));
+            let mut all = all.await.map_err(|error| unanswered(&error))?;
+            let hash = resources.hash_in(key, latest, &all.selection).await;
+            Arc::make_mut(&mut all.selection).hash = hash.map_err(|error| unanswered(&error))?;
+            return Ok(all);
         };
         tokio::select! {
             biased;
@@ -332,7 +313,7 @@ async fn select(
 async fn overrides(
     client: &Client,
     key: &ObjectKey,
-    selection: &Selection,
+    (selection, held): (&Selection, &[Arc<Manifest>]),
     bindings: &[Arc<Binding>],
     clusters: &[Arc<MemberCluster>],
 ) -> Result<(Resolved, Vec<String>, Vec<Meant>), ApiError> {
@@ -343,7 +324,13 @@ async fn overrides(
         () = caches.wait_synced() => {
             let manifests = selection.manifests.iter();
             let objects = windlass_render::placed(manifests.map(|manifest| &manifest.object));
-            let (resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
+            let (mut resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
+            let held = windlass_render::placed(held.iter().map(|manifest| &manifest.object));
+            for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
+                if resolved.selects_any(snapshot, &held) {
+                    resolved.keep((parent, snapshot), bindings);
+                }
+            }
             let placed = Placed {
                 key: placement_key(key),
                 objects: Some(objects),

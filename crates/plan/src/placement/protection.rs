@@ -5,7 +5,9 @@
 //! | an object is deleted, or no longer selected | it stays as in the latest resource snapshot |
 //! | it is created or selected again | it follows the hub's object again |
 //! | the placement is deleted | everything stays, and the placement waits (`deletion`) |
-//! | the policy no longer picks a cluster, or the cluster leaves | as without protection: the policy decides where resources run |
+//! | an override is deleted with the objects that it changes | it still applies (`overrides::resolved::deleted`) |
+//! | the policy no longer picks a cluster | with the value `all`, the cluster keeps its version; otherwise as without protection |
+//! | a cluster is evicted, or leaves | as without protection |
 //! | the annotation is removed | the postponed deletions continue |
 
 use std::collections::BTreeSet;
@@ -13,18 +15,17 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::Value;
+use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
+use crate::selection::held::some_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
-
-/// How many objects a message names.
-const NAMED: usize = 5;
 
 /// Whether a placement is protected. Only the value `false` turns protection off: any other value shows that somebody
 /// wants it.
@@ -37,15 +38,46 @@ pub fn is_protected(placement: &Placement) -> bool {
 /// How much the annotation protects.
 #[must_use]
 pub fn level(placement: &Placement) -> Protection {
-    match placement
-        .annotations()
-        .get(labels::DELETION_PROTECTION)
-        .map(String::as_str)
-    {
-        Some("all") => Protection::All,
-        None | Some("false") => Protection::Off,
-        Some(_) => Protection::On,
+    match (is_protected(placement), protects_all(placement)) {
+        (_, true) => Protection::All,
+        (true, false) => Protection::On,
+        (false, false) => Protection::Off,
     }
+}
+
+/// Whether protection also holds removals from envelopes and charts, overrides of type Delete, and clusters that the
+/// policy deselects.
+#[must_use]
+pub fn protects_all(placement: &Placement) -> bool {
+    let value = placement.annotations().get(labels::DELETION_PROTECTION);
+    value.is_some_and(|value| value == "all")
+}
+
+/// Whether a binding stays although the policy has deselected its cluster. The hub still delivers its last version.
+#[must_use]
+pub fn holds_deselected(placement: &Placement, binding: &Binding) -> bool {
+    binding.spec.state == BindingState::Unscheduled && would_hold(placement, binding)
+}
+
+/// Whether a binding stays if the policy deselects its cluster.
+pub(super) fn would_hold(placement: &Placement, binding: &Binding) -> bool {
+    protects_all(placement)
+        && binding.metadata.deletion_timestamp.is_none()
+        && !binding.spec.resource_snapshot_name.is_empty()
+}
+
+/// A message about the deselected clusters that keep their resources; none if there are none.
+pub(super) fn held_clusters(placement: &Placement, bindings: &[Arc<Binding>]) -> Option<String> {
+    let held = bindings.iter().filter(|b| holds_deselected(placement, b));
+    let held: BTreeSet<&str> = held.map(|b| b.spec.target_cluster.as_str()).collect();
+    (!held.is_empty()).then(|| {
+        format!(
+            "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
+             resources there with all their data, evict the clusters or set the annotation {} to true",
+            some_of(held.into_iter()),
+            labels::DELETION_PROTECTION
+        )
+    })
 }
 
 /// Whether nothing may be removed from a cluster, because the placement is being deleted and is protected. The
@@ -58,6 +90,7 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
 }
 
 /// The resources to place.
+#[derive(Clone)]
 pub struct Protected {
     /// The objects that the selectors find.
     pub found: Arc<Selection>,
@@ -77,6 +110,15 @@ impl Protected {
         }
     }
 
+    /// The objects that are kept.
+    #[must_use]
+    pub fn held(&self) -> Vec<Arc<Manifest>> {
+        match self.kept {
+            Some(_) => missing(&self.found.manifests, &self.selection.manifests),
+            None => Vec::new(),
+        }
+    }
+
     /// Adds the objects that are in the latest snapshot but that the selectors no longer find.
     pub fn of(found: Arc<Selection>, stored: &[Arc<Manifest>]) -> Self {
         let missing = missing(&found.manifests, stored);
@@ -84,6 +126,11 @@ impl Protected {
             return Self::nothing(found);
         }
         let kept = reported(missing.iter().map(|manifest| &manifest.id));
+        Self::keeping(found, missing, kept)
+    }
+
+    /// Adds objects that the selectors no longer find. `kept` is the message about them.
+    pub fn keeping(found: Arc<Selection>, missing: Vec<Arc<Manifest>>, kept: String) -> Self {
         let mut selection = Selection::clone(&found);
         selection.manifests.extend(missing);
         selection
@@ -100,7 +147,8 @@ impl Protected {
 }
 
 /// The objects of a snapshot that are no longer found in any version.
-fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
+#[must_use]
+pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
     let known: BTreeSet<ManifestId> = found.iter().map(|m| m.id.any_version()).collect();
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
     let rendered: BTreeSet<&str> = found.iter().filter_map(|m| rendered_for(m)).collect();
@@ -120,17 +168,10 @@ fn rendered_for(manifest: &Manifest) -> Option<&str> {
 }
 
 fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
-    let more = kept.len().saturating_sub(NAMED);
-    let named: Vec<String> = kept.take(NAMED).map(ToString::to_string).collect();
-    let tail = if more > 0 {
-        format!(" and {more} more")
-    } else {
-        String::new()
-    };
     format!(
-        "deleted or no longer selected on the hub, but kept on the clusters: {}{tail}. Create or select them again, \
-         or remove the annotation {} to delete them on the clusters",
-        named.join(", "),
+        "deleted or no longer selected on the hub, but kept on the clusters: {}. Create or select them again, \
+         or remove the annotation {} to delete them on the clusters, with all their data",
+        some_of(kept),
         labels::DELETION_PROTECTION
     )
 }
@@ -269,6 +310,7 @@ mod tests {
         for (value, expected) in [
             (None, false),
             (Some("true"), true),
+            (Some("all"), true),
             (Some("false"), false),
             (Some("enabled"), true),
             (Some(""), true),
@@ -278,6 +320,7 @@ mod tests {
             let annotation = value.map(|value| (key, value.to_owned()));
             placement.annotations_mut().extend(annotation);
             assert_eq!(is_protected(&placement), expected, "{value:?}");
+            assert_eq!(protects_all(&placement), value == Some("all"), "{value:?}");
         }
     }
 }

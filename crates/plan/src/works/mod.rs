@@ -5,3 +5,4 @@ pub mod names;
 pub mod plan;
 pub mod read;
 pub mod retain;
+pub mod withheld;
