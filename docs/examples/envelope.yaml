@@ -1,14 +1,16 @@
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ResourceEnvelope
 metadata:
-  name: limits
+  name: network
   namespace: web
 data:
-  quota.yaml:
-    apiVersion: v1
-    kind: ResourceQuota
+  policy.yaml:
+    apiVersion: networking.k8s.io/v1
+    kind: NetworkPolicy
     metadata:
-      name: web
+      name: same-namespace
       namespace: web
     spec:
-      hard: {pods: "20"}
+      podSelector: {}
+      ingress:
+      - from: [{podSelector: {}}]

@@ -3,9 +3,14 @@
 //!
 //! Users with rights in one namespace of the hub have passed the hub's checks for what they write there. But the hub
 //! then applies it with its own rights, on clusters where these users may have none. So a namespaced placement can't
-//! contain anything outside its namespace. Objects that grant rights (Role, RoleBinding), and changes of what Pods
-//! can do after the checks, are possible only if an administrator allows them with
-//! `--allowed-in-namespaced-placements`.
+//! contain anything outside its namespace. Objects that grant rights (Role, RoleBinding) or set limits (ResourceQuota,
+//! LimitRange), and pod security settings that the hub's checks have not seen, are possible only if an administrator
+//! allows them with `--allowed-in-namespaced-placements`.
+//!
+//! Selectors, envelopes and overrides share one list of such kinds (`privilege_of`) and one list of such settings
+//! (`settings`), so that none of them is a way around the others.
+
+mod baseline;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,10 +53,10 @@ pub enum Refusal {
         /// The placement's namespace.
         namespace: String,
     },
-    /// It grants rights.
+    /// It grants rights or sets limits.
     #[error(
         "a ResourcePlacement or ResourceEnvelope can't place a {kind} unless an administrator allows it \
-         (--allowed-in-namespaced-placements={})", Privilege::Rbac.as_str()
+         (--allowed-in-namespaced-placements={})", privilege_of("", .kind).unwrap_or(Privilege::Rbac).as_str()
     )]
     Rights {
         /// Its kind.
@@ -178,7 +183,7 @@ impl Confinement {
     /// # Errors
     /// The reason if it can't.
     pub fn kind(&self, group: &str, kind: &str) -> Result<(), Refusal> {
-        if RIGHTS.contains(&group) && !self.allows(Privilege::Rbac) {
+        if self.lacks(group, kind).is_some() {
             return Err(Refusal::Rights {
                 kind: kind.to_owned(),
             });
@@ -223,18 +228,11 @@ impl Confinement {
         if identity(&was) != identity(&is) {
             return Err(Refusal::Identity);
         }
-        for (at, field) in RIGHTS_FIELDS.into_iter().enumerate() {
-            // Other kinds may have fields named rules and users, too.
-            let counts = at < 2 || RIGHTS.contains(&was.group);
-            if counts && before.get(field) != after.get(field) {
-                self.require(Privilege::Rbac, &format!("/{field}"))?;
+        let (needs, fields) = guarded_fields(&was);
+        for field in fields {
+            if before.get(field) != after.get(field) {
+                self.require(needs, &format!("/{field}"))?;
             }
-        }
-        if was.group.is_empty()
-            && LIMITS.contains(&was.kind)
-            && before.get("spec") != after.get("spec")
-        {
-            self.require(Privilege::Quota, "/spec")?;
         }
         let (was, is) = (settings(before), settings(after));
         let changed = was.keys().chain(is.keys());
@@ -253,20 +251,38 @@ impl Confinement {
     /// The reason if it can't.
     pub fn leave_out(&self, object: &Value) -> Result<(), Refusal> {
         let id = ObjectId::of(object);
-        let needs = if RIGHTS.contains(&id.group) {
-            Privilege::Rbac
-        } else if id.group.is_empty() && LIMITS.contains(&id.kind) {
-            Privilege::Quota
-        } else {
-            return Ok(());
-        };
-        if self.allows(needs) {
-            return Ok(());
+        match self.lacks(id.group, id.kind) {
+            None => Ok(()),
+            Some(needs) => Err(Refusal::LeaveOut {
+                kind: id.kind.to_owned(),
+                needs,
+            }),
         }
-        Err(Refusal::LeaveOut {
-            kind: id.kind.to_owned(),
-            needs,
-        })
+    }
+
+    /// Whether a ResourceEnvelope can contain an object with these fields. The hub's API server checks a selected
+    /// object, but not one in an envelope. So an envelope can't set what an override can't change, except for
+    /// settings that give a Pod nothing on its node.
+    pub(crate) fn enveloped(&self, object: &Value) -> Result<(), String> {
+        let (needs, fields) = guarded_fields(&ObjectId::of(object));
+        let fields = fields.iter().filter(|field| object.get(field).is_some());
+        let wide = settings_where(object, baseline::exceeds).into_keys();
+        let mut found = fields
+            .map(|field| (format!("/{field}"), needs))
+            .chain(wide.map(|path| (path, Privilege::PodSecurity)));
+        match found.find(|(_, needs)| !self.allows(*needs)) {
+            None => Ok(()),
+            Some((field, needs)) => Err(format!(
+                "it sets {field}, but a ResourceEnvelope can't set rights, pod security or quotas unless an \
+                 administrator allows it (--allowed-in-namespaced-placements={})",
+                needs.as_str()
+            )),
+        }
+    }
+
+    /// The permission that objects of a kind require, if an administrator has not given it.
+    fn lacks(&self, group: &str, kind: &str) -> Option<Privilege> {
+        privilege_of(group, kind).filter(|needs| !self.allows(*needs))
     }
 
     /// Whether an administrator has allowed that.
@@ -286,6 +302,24 @@ impl Confinement {
     }
 }
 
+/// The permission that it takes to place, change or remove objects of a kind.
+fn privilege_of(group: &str, kind: &str) -> Option<Privilege> {
+    if RIGHTS.contains(&group) {
+        return Some(Privilege::Rbac);
+    }
+    (group.is_empty() && LIMITS.contains(&kind)).then_some(Privilege::Quota)
+}
+
+/// The top-level fields of an object that require a permission.
+fn guarded_fields(id: &ObjectId<'_>) -> (Privilege, &'static [&'static str]) {
+    match privilege_of(id.group, id.kind) {
+        Some(Privilege::Quota) => (Privilege::Quota, &["spec"]),
+        Some(needs) => (needs, &RIGHTS_FIELDS),
+        // Other kinds may have fields named rules and users, too.
+        None => (Privilege::Rbac, &RIGHTS_FIELDS[..2]),
+    }
+}
+
 fn is_pod_security(parent: &str, field: &str) -> bool {
     match parent {
         "volumes" if VOLUMES.contains(&field) => true,
@@ -301,15 +335,28 @@ fn is_pod_security(parent: &str, field: &str) -> bool {
 /// volume), not by position. So another container next to one changes nothing, and two can't be swapped. Items
 /// without a name are identified by their content.
 fn settings(object: &Value) -> BTreeMap<String, Vec<String>> {
+    settings_where(object, |_, _| true)
+}
+
+/// As [`settings`], but only those whose field and value pass a test.
+fn settings_where(
+    object: &Value,
+    counts: fn(&str, &Value) -> bool,
+) -> BTreeMap<String, Vec<String>> {
     let id = ObjectId::of(object);
     let free = match (id.group, id.kind) {
         ("", "ConfigMap" | "Secret") => CONTENT.as_slice(),
         _ => &[],
     };
-    let mut found = BTreeMap::new();
+    let mut found = BTreeMap::<_, Vec<_>>::new();
+    let mut note = |path, name: &str, value: &Value| {
+        if counts(name, value) {
+            found.entry(path).or_default().push(value.to_string());
+        }
+    };
     for (name, value) in object.as_object().into_iter().flatten() {
         if !free.contains(&name.as_str()) {
-            collect_field("", name, value, "", &mut found);
+            collect_field("", name, value, "", &mut note);
         }
     }
     for values in found.values_mut() {
@@ -323,17 +370,17 @@ fn collect_field(
     name: &str,
     value: &Value,
     path: &str,
-    found: &mut BTreeMap<String, Vec<String>>,
+    found: &mut impl FnMut(String, &str, &Value),
 ) {
     let path = format!("{path}/{name}");
     if is_pod_security(parent, name) {
-        found.entry(path).or_default().push(value.to_string());
+        found(path, name, value);
     } else {
         collect(name, value, &path, found);
     }
 }
 
-fn collect(parent: &str, node: &Value, path: &str, found: &mut BTreeMap<String, Vec<String>>) {
+fn collect(parent: &str, node: &Value, path: &str, found: &mut impl FnMut(String, &str, &Value)) {
     match node {
         Value::Object(fields) => {
             for (name, value) in fields {

@@ -25,7 +25,11 @@ pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     let refused = parts.iter().filter_map(|part| {
         let own = author(view.scope, part)?;
         let id = ObjectId::of(part.object);
-        let why = view.confinement.object(own, part.object).err()?.to_string();
+        let why = match view.confinement.object(own, part.object) {
+            Err(refusal) => refusal.to_string(),
+            Ok(()) if part.envelope.is_none() => return None,
+            Ok(()) => view.confinement.enveloped(part.object).err()?,
+        };
         Some(RenderError {
             cluster: view.cluster.name.to_owned(),
             object: Some(id.to_string()),

@@ -32,9 +32,9 @@ pub struct Placeable {
         hide_default_value = true
     )]
     skipped_propagating_namespaces: String,
-    /// What ResourcePlacements and namespaced overrides may also do, separated by commas: rbac (place Roles and
-    /// RoleBindings, and change rights), pod-security (change what Pods may do on their node), quota (change
-    /// ResourceQuotas and LimitRanges).
+    /// What ResourcePlacements, ResourceEnvelopes and ResourceOverrides may also do, separated by commas: rbac (place
+    /// Roles and RoleBindings, and change rights), pod-security (change what Pods may do on their node), quota (place
+    /// and change ResourceQuotas and LimitRanges).
     #[arg(
         long,
         env = "WINDLASS_ALLOWED_IN_NAMESPACED_PLACEMENTS",

@@ -12,6 +12,8 @@ use self::stored::{Objects, changes, load, now_stored};
 
 /// So many writes a first start may take: one for each Work and each status, and the agents' rights.
 const MOST_WRITES: u64 = 90;
+/// One of the stored ResourceEnvelopes contains a ResourceQuota.
+const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
 
 pub(crate) fn tests() -> Vec<Group> {
     vec![
@@ -67,7 +69,7 @@ fn counts(lines: &[String]) -> BTreeMap<String, u64> {
 fn nothing_is_rolled_out(fleet: &mut Fleet) {
     load(fleet);
     let before = now_stored(fleet);
-    fleet.start_hub();
+    fleet.start_hub_with(&FLAGS);
     let writes = counts(&fleet.settled(|_| true));
     let total: u64 = writes.values().sum();
     println!("{total} writes: {writes:#?}");
@@ -108,7 +110,7 @@ fn is_expected(change: &str) -> bool {
 fn a_restart_writes_nothing(fleet: &mut Fleet) {
     let before = now_stored(fleet);
     fleet.kill_hub();
-    fleet.start_hub();
+    fleet.start_hub_with(&FLAGS);
     let writes = counts(&fleet.settled(|_| true));
     assert_eq!(writes, BTreeMap::new());
     assert_eq!(changes(&before, &now_stored(fleet)), [""; 0]);
@@ -155,7 +157,7 @@ fn no_snapshot_takes_a_name_that_is_in_use(fleet: &mut Fleet) {
     };
     let before = bindings(fleet);
     fleet.kubectl("hub", &format!("delete crs,csps {of}"));
-    fleet.start_hub();
+    fleet.start_hub_with(&FLAGS);
     let exists = |what: &str| !fleet.get("hub", what, "{.metadata.uid}").is_empty();
     eventually("numbers go on above those that are named", || {
         exists("crs bank-2-snapshot") && exists("csps bank-1")

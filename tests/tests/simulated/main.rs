@@ -25,6 +25,7 @@ mod replicas;
 mod restore;
 mod rollout;
 mod runs;
+mod tenants;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -46,5 +47,6 @@ fn main() -> std::process::ExitCode {
         restore::tests(),
         rollout::tests(),
         runs::tests(),
+        tenants::tests(),
     ])
 }

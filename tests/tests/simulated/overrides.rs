@@ -8,6 +8,8 @@ use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
+/// The envelopes contain a ResourceQuota.
+const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
 
 fn namespace(name: &str) -> String {
     format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}\n---\n")
@@ -105,7 +107,9 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("overrides", &MEMBERS);
+    let mut fleet = fleets::with_crds("overrides", MEMBERS.len());
+    fleet.start_hub_with(&FLAGS);
+    fleets::join(&fleet, &MEMBERS);
     for (member, env) in MEMBERS.iter().zip(["test", "prod", "prod"]) {
         fleet.kubectl(
             "hub",
@@ -288,7 +292,7 @@ fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
     });
     // Nor does it after a restart.
     fleet.kill_hub();
-    fleet.start_hub();
+    fleet.start_hub_with(&FLAGS);
     eventually("it is still told", || {
         on_cluster(fleet, "three", "member-1", "Overridden", "reason") == "OverriddenFailed"
     });
@@ -465,7 +469,7 @@ fn at_rest_nothing_is_written(fleet: &mut Fleet) {
     let counts = |line: &str| !line.contains("memberclusters");
     drop(fleet.settled(counts));
     fleet.kill_hub();
-    fleet.start_hub();
+    fleet.start_hub_with(&FLAGS);
     let after_restart = fleet.settled(counts);
     assert!(after_restart.is_empty(), "{after_restart:?}");
     // A new version that concerns member-1 only: its snapshot, the old one's label, a name on each binding

@@ -5,6 +5,8 @@ use serde_json::json;
 
 use super::*;
 
+mod alike;
+
 fn object(api_version: &str, kind: &str, namespace: &str) -> Value {
     let mut object = json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": "x"}});
     if !namespace.is_empty() {

@@ -58,7 +58,7 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
             .unwrap()
     };
     let take_over = documented("helm upgrade").replace("windlass deploy/chart", CHART)
-        + " --set image.registry=";
+        + " --set image.registry= --set flags.allowed-in-namespaced-placements=quota";
 
     let refused = cluster.run(&format!(
         "! helm install {CHART} --set kubefleet.deployment=other 2>&1"

@@ -1,0 +1,56 @@
+//! Which values of pod security settings give a Pod more on its node than it has without them. Most manifests have a
+//! `securityContext` that only restricts the Pod, and that needs no permission.
+
+use serde_json::Value;
+
+/// Capabilities that the baseline Pod Security Standard lets a container add.
+const CAPABILITIES: [&str; 13] = [
+    "AUDIT_WRITE",
+    "CHOWN",
+    "DAC_OVERRIDE",
+    "FOWNER",
+    "FSETID",
+    "KILL",
+    "MKNOD",
+    "NET_BIND_SERVICE",
+    "SETFCAP",
+    "SETGID",
+    "SETPCAP",
+    "SETUID",
+    "SYS_CHROOT",
+];
+
+/// Whether a pod security setting with this value gives a Pod more than the default.
+pub(super) fn exceeds(field: &str, value: &Value) -> bool {
+    match field {
+        "securityContext" => context_exceeds(value),
+        "hostNetwork" | "hostPID" | "hostIPC" => *value == true,
+        "hostPort" => value.is_number() && *value != 0,
+        // Its default, true, is the wider value.
+        "hostUsers" => false,
+        // Labels and annotations.
+        _ if field.contains('/') => *value == "unconfined" || *value == "privileged",
+        _ => is_set(value),
+    }
+}
+
+fn context_exceeds(context: &Value) -> bool {
+    let mut added = context["capabilities"]["add"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    context["privileged"] == true
+        || context["windowsOptions"]["hostProcess"] == true
+        || context["procMount"] == "Unmasked"
+        || context["seccompProfile"]["type"] == "Unconfined"
+        || context["appArmorProfile"]["type"] == "Unconfined"
+        || is_set(&context["sysctls"])
+        || ["user", "role", "type"]
+            .iter()
+            .any(|field| is_set(&context["seLinuxOptions"][field]))
+        || added.any(|name| !CAPABILITIES.iter().any(|known| name == known))
+}
+
+fn is_set(value: &Value) -> bool {
+    !value.is_null() && *value != "" && value.as_array().is_none_or(|items| !items.is_empty())
+}
