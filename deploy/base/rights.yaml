@@ -127,6 +127,10 @@ rules:
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [works]
     verbs: [get, list, watch, create, update, delete]
+  # An AppliedWork on the hub shows that a member's agent runs on the hub's own cluster.
+  - apiGroups: [placement.kubernetes-fleet.io]
+    resources: [appliedworks]
+    verbs: [get]
 ---
 # The hub grants these rights to each member's agent in the member's namespace. The hub can grant only rights that it
 # holds (RBAC's escalation check), so this role covers only the resources that an agent uses. With full access to the
@@ -197,6 +201,10 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, update, delete]
+  # The labels and taints of clusters that have left.
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update, delete]
   # The hub publishes each member as a ClusterProfile if that kind is installed (--enable-cluster-inventory-apis).
   - apiGroups: [multicluster.x-k8s.io]
     resources: [clusterprofiles]

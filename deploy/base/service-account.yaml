@@ -1,4 +1,5 @@
-# The name is not windlass-hub because `join` creates that account on members, and a hub can be its own member.
+# The name is not windlass-hub because `join` creates that account on members, and this cluster may be a member of
+# another hub.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

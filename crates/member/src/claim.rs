@@ -12,6 +12,8 @@
 //! then replaces exactly the claim that it has read. So a process that has lost the lease can't overwrite the
 //! signature of its successor. A restored API server of the cluster does not look like that either, because its
 //! signature is older than the process' own.
+//!
+//! A hub never manages its own cluster, whatever the claim says: there it would overwrite and delete its sources.
 
 #[cfg(test)]
 #[path = "claim_test.rs"]
@@ -20,6 +22,7 @@ mod tests;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
@@ -258,6 +261,31 @@ pub struct Elsewhere {
     pub message: String,
 }
 
+impl Elsewhere {
+    /// The reason for a member that is the hub's own cluster.
+    pub const IS_THE_HUB: &'static str = "ClusterIsTheHub";
+
+    /// The member of that name is the hub's own cluster.
+    #[must_use]
+    pub fn the_hub(cluster: &str) -> Self {
+        let message = format!(
+            "cluster {cluster} is the hub's own cluster, so the hub changes nothing there: it would overwrite the \
+             objects that it places; to remove the cluster from the fleet and keep all objects: windlass leave \
+             {cluster}"
+        );
+        Self {
+            reason: Self::IS_THE_HUB,
+            message,
+        }
+    }
+
+    /// Whether the member is the hub's own cluster.
+    #[must_use]
+    pub fn is_the_hub(&self) -> bool {
+        self.reason == Self::IS_THE_HUB
+    }
+}
+
 /// Explains who manages the cluster, if it is not this hub.
 fn explain(
     me: Me<'_>,
@@ -361,6 +389,30 @@ impl Member {
         let Some(hub) = self.claimant.hub() else {
             return Ok(None);
         };
+        // The hub's account and its claim are no sources, and must not stay after the cluster has left.
+        if intent != Intent::Leave && self.cluster_uid().await? == Some(uid_of(&hub.name)) {
+            return Ok(Some(Elsewhere::the_hub(&self.cluster)));
+        }
+        self.settle_claim(&hub, intent).await
+    }
+
+    /// The UID of the cluster's namespace `kube-system`. Credentials that were created by hand may not allow reading
+    /// it.
+    async fn cluster_uid(&self) -> Result<Option<&str>, ApiError> {
+        let known = &self.claimant.cluster_uid;
+        if let Some(uid) = known.get() {
+            return Ok(uid.as_deref());
+        }
+        let uid = match self.writer.get::<Namespace>(None, "kube-system").await {
+            Ok(namespace) => namespace.and_then(|namespace| namespace.metadata.uid),
+            Err(ApiError::Rejected(_)) => return Ok(None),
+            Err(error) => return Err(error),
+        };
+        Ok(known.get_or_init(|| uid).as_deref())
+    }
+
+    /// Reads the claim, and signs or contests it if the intended step requires that.
+    async fn settle_claim(&self, hub: &Hub, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
         let signed = &self.claimant.signed;
         let work_lock = self.work_lock(NAME);
         let mut held = None;

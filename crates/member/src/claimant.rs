@@ -1,5 +1,6 @@
 //! The hub on whose behalf an engine writes.
 
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 
 use parking_lot::Mutex;
@@ -22,6 +23,8 @@ pub(crate) struct Claimant {
     pub hub: Mutex<Option<Hub>>,
     /// The resourceVersion of the claim with the signature of this process; 0: it has not signed.
     pub signed: AtomicU64,
+    /// The UID of the cluster's namespace `kube-system`, once it is read; none: it has no such namespace.
+    pub cluster_uid: OnceLock<Option<String>>,
 }
 
 impl Claimant {

@@ -182,6 +182,12 @@ pub fn secret(cluster: &str, kubeconfig: &Value, token: &Token, now: Timestamp) 
     secret
 }
 
+/// Records on the Secret for a member which cluster accepts it, by the UID of the namespace `kube-system`.
+pub fn note_cluster(secret: &mut Secret, uid: &str) {
+    let key = labels::CLUSTER_UID.to_owned();
+    secret.annotations_mut().insert(key, uid.to_owned());
+}
+
 /// Records on the Secret for a member that its token does not expire.
 pub fn note_lasting(secret: &mut Secret) {
     let expires = EXPIRES.to_owned();

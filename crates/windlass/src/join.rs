@@ -1,28 +1,33 @@
 //! `windlass join`: gives the hub rights and credentials on a member.
 
 pub mod claim;
+pub mod identity;
+mod marks;
+pub mod register;
 
 use std::path::Path;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Namespace, Secret, ServiceAccount};
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::api::{Api, DynamicObject, ListParams};
-use kube::core::{ApiResource, GroupVersionKind, PartialObjectMeta};
+use kube::core::{ApiResource, GroupVersionKind};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::member::{Identity, MemberCluster, MemberClusterSpec};
+use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
-use windlass_cluster::kubeconfig::{Files, is_insecure};
+use windlass_cluster::kubeconfig::is_insecure;
 use windlass_cluster::{ApiError, Writer, clock, files, parse_stored_kubeconfig};
 use windlass_member::{credentials, install};
 
 use self::claim::{Joining, Verbosity};
+use self::identity::Candidate;
+use self::marks::Marks;
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::{HubConnection, MemberConnection};
-use crate::endpoint;
 use crate::follow;
+use crate::leave;
 use crate::same_hub;
 
 /// How we appear in managedFields.
@@ -49,6 +54,12 @@ pub struct Args {
     /// hub takes over only what it places itself.
     #[arg(long)]
     take_over: bool,
+    /// Give the name to this cluster although another cluster has it. This cluster gets the other one's labels, taints
+    /// and placements. What runs on the other cluster stays, and gets no more changes.
+    #[arg(long)]
+    replace: bool,
+    #[command(flatten)]
+    marks: Marks,
     /// How often the cluster's status is refreshed, in seconds.
     #[arg(long, env = "WINDLASS_HEARTBEAT_PERIOD_SECONDS", value_parser = clap::value_parser!(i32).range(1..=600))]
     heartbeat_period_seconds: Option<i32>,
@@ -74,75 +85,91 @@ fn cluster_name(text: &str) -> Result<String, String> {
 pub async fn run(args: Args) -> Result<(), Failure> {
     let name = &args.name;
     cli::warn_if_set("take-over", args.take_over);
+    cli::warn_if_set("replace", args.replace);
+    args.marks.check()?;
     let member = args.member.files(&args.hub.files())?;
     let hub = cli::hub(args.hub.files(), FIELD_MANAGER).await?;
     wait_until_left(&hub, name, args.timeout).await?;
-    refuse_pull(&hub, name).await?;
+    let known: Option<MemberCluster> = hub
+        .get(None, name)
+        .await
+        .map_err(|error| api_failure("reading the MemberCluster", &error))?;
+    let known = known.as_ref();
+    known.map_or(Ok(()), |known| refuse_agent(known, args.replace))?;
     let mut joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
     joining.verbosity = match (args.quiet, args.verbose) {
         (true, _) => Verbosity::Quiet,
         (false, false) => Verbosity::Steps,
         (false, true) => Verbosity::Rights,
     };
-    let uid = give_credentials(&hub, name, &member, &args.rights, joining).await?;
-    create_cluster(&hub, &args, &uid).await?;
-    if !args.quiet {
-        print_line(&format!(
-            "hub: MemberCluster {name} is in place; watch it with: kubectl get cluster {name}{}",
-            same_hub::flags()
+    let rules = rights(&args.rights)?;
+    let candidate = Candidate::check(&hub, (name, known), &member, args.replace).await?;
+    let former = register::former(&hub, &args, known, &candidate.uid).await?;
+    let (secret, stored) = make_credentials(&hub, name, &candidate, &rules, &mut joining).await?;
+    register::register(&hub, &args, (&candidate, &secret), former.as_ref()).await?;
+    joining.print_line(&stored);
+    if let Some(former) = former {
+        joining.print_line(&format!(
+            "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
+            marks::as_flags(&former.labels, &former.taints)
         ));
     }
+    joining.print_line(&format!(
+        "hub: MemberCluster {name} is in place; watch it with: kubectl get cluster {name}{}",
+        same_hub::flags()
+    ));
+    warn_if_replaced(name, &candidate);
     Ok(())
 }
 
-/// A cluster that has an agent does not lose it by the way.
-async fn refuse_pull(hub: &Writer, name: &str) -> Result<(), Failure> {
-    let cluster: Option<MemberCluster> = hub
-        .get(None, name)
-        .await
-        .map_err(|error| api_failure("reading the MemberCluster", &error))?;
-    let is_pull = |cluster: MemberCluster| {
-        cluster
-            .annotations()
-            .get(labels::DELIVERY)
-            .map(String::as_str)
-            != Some(labels::DELIVERY_PUSH)
+/// A cluster that has an agent does not lose it by the way. An agent that is about to take over would deliver to the
+/// replaced cluster.
+fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
+    let (name, flags) = (cluster.name_any(), same_hub::flags());
+    let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
+    let state = if annotation(labels::DELIVERY) != Some(labels::DELIVERY_PUSH) {
+        "is already in the fleet and has an agent"
+    } else if replace && annotation(labels::MIGRATE_TO) == Some(labels::DELIVERY_PULL) {
+        "is about to get an agent"
+    } else {
+        return Ok(());
     };
-    if cluster.is_some_and(is_pull) {
-        return Err(format!(
-            "{name} is already in the fleet and has an agent; to let the hub deliver to it instead: windlass migrate \
-             {name} --to push{}",
-            same_hub::flags()
-        )
-        .into());
-    }
-    Ok(())
+    Err(format!(
+        "{name} {state}; to let the hub deliver to it instead: windlass migrate {name} --to push{flags}"
+    )
+    .into())
 }
 
-/// Gives the hub rights and credentials on a member; what the cluster is known by.
-pub async fn give_credentials(
+/// Says what stays on a cluster that has lost its name. Nothing is sent to that cluster: it may no longer exist.
+pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
+    let Some(other) = &candidate.replaces else {
+        return;
+    };
+    print_line(&format!(
+        "warning: {name} was another cluster before: {other}. Nothing was changed there: its apps keep running, and \
+         get no more changes. If it still exists, release the apps and remove the hub's rights there with:\n{}",
+        leave::clean_up()
+    ));
+}
+
+/// Gives the hub rights on a member. Returns the Secret for the hub, and what to print once it is stored.
+pub async fn make_credentials(
     hub: &Writer,
     name: &str,
-    member_kubeconfig: &Files,
-    choice: &str,
-    mut joining: Joining,
-) -> Result<String, Failure> {
-    let rules = rights(choice)?;
-    let member_kubeconfig = member_kubeconfig.read()?;
-    let endpoint = endpoint::of(&member_kubeconfig)?;
-    let member = Writer::new(cli::client(member_kubeconfig).await?, FIELD_MANAGER);
-    let uid = identity(&member).await?;
-    refuse_second_name(hub, name, &uid).await?;
-    may_join(&member, &joining).await?;
-
+    candidate: &Candidate,
+    rules: &Value,
+    joining: &mut Joining,
+) -> Result<(Secret, String), Failure> {
+    let member = &candidate.member;
+    may_join(member, joining).await?;
     if joining.verbosity == Verbosity::Rights {
-        let rules = yaml_serde::to_string(&rules)?;
+        let rules = yaml_serde::to_string(rules)?;
         print_line(&format!(
             "{name}: rights of the hub on this cluster:\n{}",
             rules.trim_end()
         ));
     }
-    install_on_member(hub, &member, &rules, &mut joining).await?;
+    install_on_member(hub, member, rules, joining).await?;
     joining.print_line(&format!(
         "{name}: the CRD AppliedWork and ServiceAccount {}/{} are in place",
         names::HUB_NAMESPACE,
@@ -154,11 +181,11 @@ pub async fn give_credentials(
         .map_err(|error| api_failure("requesting a token from the member", &error))?;
     let lasting = match credentials::is_lasting(&token, now) {
         true => None,
-        false => lasting_token(&member).await,
+        false => lasting_token(member).await,
     };
     let is_lasting = lasting.is_some();
     token.secret = lasting.unwrap_or(token.secret);
-    let kubeconfig = credentials::kubeconfig(name, &endpoint, &token.secret);
+    let kubeconfig = credentials::kubeconfig(name, &candidate.endpoint, &token.secret);
     try_out(&kubeconfig).await?;
     let mut secret = credentials::secret(name, &kubeconfig, &token, now);
     let mut valid = format!("valid until {}", token.expires);
@@ -166,17 +193,17 @@ pub async fn give_credentials(
         credentials::note_lasting(&mut secret);
         "valid as long as its ServiceAccount exists".clone_into(&mut valid);
     }
-    store(hub, secret).await?;
-    joining.print_line(&format!(
+    credentials::note_cluster(&mut secret, &candidate.uid);
+    let stored = format!(
         "hub: its credentials, {valid}, are in Secret {}/{}",
         names::HUB_NAMESPACE,
         names::credentials_secret(name)
-    ));
-    Ok(uid)
+    );
+    Ok((secret, stored))
 }
 
 /// The rules for the hub: all, or those of a file and the few that it can't do without.
-fn rights(choice: &str) -> Result<Value, Failure> {
+pub fn rights(choice: &str) -> Result<Value, Failure> {
     if choice == "all" {
         return Ok(install::all_rights());
     }
@@ -239,39 +266,6 @@ fn check_rule(rule: &Value) -> Result<(), Failure> {
         .into());
     }
     Ok(())
-}
-
-/// What a cluster is known by, whatever it is called: nobody can replace the namespace kube-system.
-async fn identity(member: &Writer) -> Result<String, Failure> {
-    let namespace: Option<Namespace> = member
-        .get(None, "kube-system")
-        .await
-        .map_err(|error| api_failure("reading the member's namespace kube-system", &error))?;
-    namespace
-        .and_then(|namespace| namespace.metadata.uid)
-        .ok_or_else(|| "the member has no namespace kube-system".into())
-}
-
-/// Two names of one cluster would undo each other's work there.
-async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), Failure> {
-    let clusters: Api<MemberCluster> = Api::all(hub.client().clone());
-    let list = clusters.list_metadata(&ListParams::default()).await;
-    let list = list
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the MemberClusters", &error))?;
-    let known = |cluster: &&PartialObjectMeta<MemberCluster>| {
-        let annotation = cluster.annotations().get(labels::CLUSTER_UID);
-        annotation.is_some_and(|known| known == uid) && cluster.name_any() != name
-    };
-    match list.items.iter().find(known) {
-        Some(other) => Err(format!(
-            "this cluster is already in the fleet as {}; remove that first: windlass leave {0}{1}",
-            other.name_any(),
-            same_hub::flags()
-        )
-        .into()),
-        None => Ok(()),
-    }
 }
 
 /// What an earlier cluster of this name leaves is cleaned up first: its end would take the new one along.
@@ -452,71 +446,6 @@ async fn try_out(kubeconfig: &Value) -> Result<(), Failure> {
     let client = cli::client(kubeconfig).await?;
     let works = wait_for(|| served(&client)).await;
     works.map_err(|error| api_failure("testing the new credentials on the member", &error))
-}
-
-async fn store(hub: &Writer, secret: Secret) -> Result<(), Failure> {
-    let mut namespace = Namespace::default();
-    namespace.metadata.name = Some(names::HUB_NAMESPACE.to_owned());
-    match hub.create(&namespace).await {
-        Ok(_) | Err(ApiError::AlreadyExists(_)) => {}
-        Err(error) => return Err(api_failure("creating the namespace on the hub", &error)),
-    }
-    let result = match hub.create(&secret).await {
-        Err(ApiError::AlreadyExists(_)) => renew(hub, &secret).await,
-        other => other.map(drop),
-    };
-    result.map_err(|error| api_failure("storing the credentials on the hub", &error))
-}
-
-/// New credentials in a Secret that is there; what others have added to it stays.
-async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
-    let edit = |live: &mut Secret| {
-        live.data.clone_from(&secret.data);
-        live.labels_mut().extend(secret.labels().clone());
-        live.annotations_mut().extend(secret.annotations().clone());
-        true
-    };
-    cli::change(hub, Some(names::HUB_NAMESPACE), &secret.name_any(), edit)
-        .await
-        .map(drop)
-}
-
-async fn create_cluster(hub: &Writer, args: &Args, uid: &str) -> Result<(), Failure> {
-    let result = match hub.create(&cluster(args, uid)).await {
-        Err(ApiError::AlreadyExists(_)) => {
-            let marks = |live: &mut MemberCluster| {
-                let push = cli::annotate(live, labels::DELIVERY, labels::DELIVERY_PUSH);
-                let known = cli::annotate(live, labels::CLUSTER_UID, uid);
-                push || known
-            };
-            cli::change(hub, None, &args.name, marks).await.map(drop)
-        }
-        other => other.map(drop),
-    };
-    result.map_err(|error| api_failure("creating the MemberCluster", &error))
-}
-
-fn cluster(args: &Args, uid: &str) -> MemberCluster {
-    let identity = Identity {
-        kind: "ServiceAccount".to_owned(),
-        name: install::SERVICE_ACCOUNT.to_owned(),
-        namespace: Some(names::HUB_NAMESPACE.to_owned()),
-        api_group: None,
-    };
-    let spec = MemberClusterSpec {
-        identity,
-        heartbeat_period_seconds: args.heartbeat_period_seconds,
-        ..Default::default()
-    };
-    let mut cluster = MemberCluster::new(&args.name, spec);
-    cli::annotate(&mut cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
-    cli::annotate(&mut cluster, labels::CLUSTER_UID, uid);
-    // The hub would add these two; with them there, it has nothing to write.
-    cluster
-        .labels_mut()
-        .insert(labels::MEMBER_NAME.to_owned(), args.name.clone());
-    windlass_api::finalizers::add(&mut cluster, labels::MEMBER_FINALIZER);
-    cluster
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{Cache, Change, Writer, clock};
-use windlass_hub::members::claims::{CLAIMED, RELEASED};
+use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
 
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::HubConnection;
@@ -61,6 +61,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .map_err(|error| api_failure("deleting the MemberCluster", &error))?;
     let clean = watch.until_gone(&args.name, args.timeout).await?;
     let found = watch.found();
+    if found.is_the_hub {
+        print_line(&format!(
+            "{} has left; it is the hub's own cluster, so no placed object was changed or deleted. AppliedWorks may \
+             still own the objects that the hub places, and would delete them if they were deleted. To release the \
+             objects:\n  kubectl delete appliedworks --all --cascade=orphan{}",
+            args.name,
+            same_hub::flags()
+        ));
+        return Ok(());
+    }
     if found.is_elsewhere {
         print_line(&format!(
             "{} has left this hub; another hub manages it, and nothing was changed there",
@@ -87,6 +97,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 struct Found {
     /// Another hub manages the cluster.
     is_elsewhere: bool,
+    /// The cluster is the hub's own.
+    is_the_hub: bool,
     /// Whether what was placed is there, in words.
     kept: Option<(bool, String)>,
 }
@@ -105,6 +117,7 @@ impl Found {
             find(RELEASED).map(|reported| (reported.status == "True", reported.message.clone()));
         Self {
             is_elsewhere: find(CLAIMED).is_some_and(|reported| reported.status == "False"),
+            is_the_hub: is_the_hub(cluster),
             kept,
         }
     }
@@ -217,14 +230,21 @@ fn shortened(message: &str) -> String {
     }
 }
 
+/// The commands that release the apps on a cluster and remove the hub's rights there. They delete no app.
+pub fn clean_up() -> String {
+    format!(
+        "  kubectl delete appliedworks --all --cascade=orphan\n  \
+         kubectl delete clusterrolebinding,clusterrole {SERVICE_ACCOUNT}\n  \
+         kubectl delete serviceaccount {SERVICE_ACCOUNT} -n {HUB_NAMESPACE} --ignore-not-found"
+    )
+}
+
 fn summary(name: &str, purge: bool, clean: bool) -> String {
     if !clean {
         return format!(
             "{name} has left, but the placed objects are left behind. If the cluster comes back, you can join it \
-             again. If you don't, and no other hub manages it, clean up on {name} with:\n  \
-             kubectl delete appliedworks --all --cascade=orphan\n  \
-             kubectl delete clusterrolebinding,clusterrole {SERVICE_ACCOUNT}\n  \
-             kubectl delete serviceaccount {SERVICE_ACCOUNT} -n {HUB_NAMESPACE} --ignore-not-found"
+             again. If you don't, and no other hub manages it, clean up on {name} with:\n{}",
+            clean_up()
         );
     }
     let placed = if purge {

@@ -14,6 +14,8 @@ use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{
     ApiError, ConnectOptions, RequestCounter, connect, parse_stored_kubeconfig,
 };
+use windlass_hub::members::claims::is_the_hub;
+use windlass_member::claim::Elsewhere;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::KUBECONFIG_KEY;
 use windlass_plan::cluster::is_push;
@@ -89,6 +91,9 @@ impl Members {
             return Err(format!(
                 "cluster {name} has an agent, so the hub has no credentials for it"
             ));
+        }
+        if to == Use::Write && is_the_hub(cluster) {
+            return Err(Elsewhere::the_hub(name).message);
         }
         let secret = names::credentials_secret(name);
         let place = format!("Secret {}/{secret}", names::HUB_NAMESPACE);

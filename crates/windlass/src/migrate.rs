@@ -7,12 +7,13 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
+use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
 
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::{HubConnection, MemberConnection};
 use crate::follow;
-use crate::join::{self, claim::Joining};
+use crate::join::{self, claim::Joining, identity::Candidate};
 use crate::same_hub;
 
 /// How we appear in managedFields.
@@ -39,6 +40,9 @@ pub struct Args {
     /// With --to push: take over a cluster that another hub manages, as in windlass join.
     #[arg(long)]
     take_over: bool,
+    /// With --to push: deliver to this cluster although the name belongs to another one, as in windlass join.
+    #[arg(long)]
+    replace: bool,
     /// With --to pull: the agent's identity on the hub: User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME.
     #[arg(long, env = "WINDLASS_AGENT", value_parser = identity, required_if_eq("to", "pull"))]
     agent: Option<Identity>,
@@ -95,6 +99,7 @@ fn identity(text: &str) -> Result<Identity, String> {
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     cli::warn_if_set("take-over", args.take_over);
+    cli::warn_if_set("replace", args.replace);
     let member = (args.to == Mode::Push)
         .then(|| args.member.files(&args.hub.files()))
         .transpose()?;
@@ -110,7 +115,23 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         print_line(&format!("{name} is already in {} mode", args.to.value()));
         return Ok(());
     }
-    // Before there are credentials: without the mark, the hub would clear them away.
+    match &member {
+        Some(member) => start_push(&hub, &args, &cluster, member).await?,
+        None => {
+            mark(&hub, &args).await?;
+            print_line(&format!(
+                "{name}: if no KubeFleet member agent runs there yet, start one with MEMBER_CLUSTER_NAME={name} and \
+                 with hub credentials for the identity in --agent. It uses namespace {} of the hub. Until it has \
+                 joined, the hub keeps delivering.",
+                member_namespace(name)
+            ));
+        }
+    }
+    wait(&hub, &args).await
+}
+
+/// Asks the hub for the change.
+async fn mark(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let mark = |cluster: &mut MemberCluster| {
         let marked = cli::annotate(cluster, labels::MIGRATE_TO, args.to.value());
         let is_it = args
@@ -122,27 +143,36 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         }
         marked || !is_it
     };
-    cli::change(&hub, None, name, mark)
+    let marked = cli::change(hub, None, &args.name, mark).await;
+    marked
+        .map(drop)
+        .map_err(|error| api_failure("updating the MemberCluster", &error))
+}
+
+/// Checks the cluster's identity, asks for the change, and gives the hub credentials.
+async fn start_push(
+    hub: &Writer,
+    args: &Args,
+    cluster: &MemberCluster,
+    member: &Files,
+) -> Result<(), Failure> {
+    let name = &args.name;
+    let rules = join::rights(&args.rights)?;
+    let candidate = Candidate::check(hub, (name, Some(cluster)), member, args.replace).await?;
+    // Before there are credentials: without the mark, the hub would clear them away.
+    mark(hub, args).await?;
+    let mut joining = Joining::of(hub, &args.hub.files(), name, args.take_over).await?;
+    let made = join::make_credentials(hub, name, &candidate, &rules, &mut joining);
+    let (secret, stored) = made.await?;
+    join::register::store(hub, &secret).await?;
+    joining.print_line(&stored);
+    let known =
+        |cluster: &mut MemberCluster| cli::annotate(cluster, labels::CLUSTER_UID, &candidate.uid);
+    cli::change(hub, None, name, known)
         .await
-        .map_err(|error| api_failure("updating the MemberCluster", &error))?;
-    match &member {
-        Some(member) => {
-            let joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
-            let uid = join::give_credentials(&hub, name, member, &args.rights, joining).await?;
-            let known =
-                |cluster: &mut MemberCluster| cli::annotate(cluster, labels::CLUSTER_UID, &uid);
-            cli::change(&hub, None, name, known)
-                .await
-                .map_err(|error| api_failure("storing the cluster's identity", &error))?;
-        }
-        _ => print_line(&format!(
-            "{name}: if no KubeFleet member agent runs there yet, start one with MEMBER_CLUSTER_NAME={name} and with \
-             hub credentials for the identity in --agent. It uses namespace {} of the hub. Until it has joined, the \
-             hub keeps delivering.",
-            member_namespace(name)
-        )),
-    }
-    wait(&hub, &args).await
+        .map_err(|error| api_failure("storing the cluster's identity", &error))?;
+    join::warn_if_replaced(name, &candidate);
+    Ok(())
 }
 
 async fn read(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {

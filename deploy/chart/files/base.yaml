@@ -30,6 +30,15 @@ rules:
   - update
   - delete
 - apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - create
+  - update
+  - delete
+- apiGroups:
   - multicluster.x-k8s.io
   resources:
   - clusterprofiles
@@ -449,6 +458,12 @@ rules:
   - create
   - update
   - delete
+- apiGroups:
+  - placement.kubernetes-fleet.io
+  resources:
+  - appliedworks
+  verbs:
+  - get
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

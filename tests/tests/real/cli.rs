@@ -246,7 +246,7 @@ fn variables_delete_nothing(fleet: &Fleet) {
         fleet,
         "for command in join leave migrate drain recover 'orphans delete'; do windlass $command -h; done",
     );
-    for flag in ["PURGE", "FORCE", "TAKE_OVER", "YES", "ACCEPT"] {
+    for flag in ["PURGE", "FORCE", "TAKE_OVER", "REPLACE", "YES", "ACCEPT"] {
         assert!(!help.contains(&format!("WINDLASS_{flag}")), "{flag}");
     }
 }

@@ -1,6 +1,9 @@
 //! Member clusters on a real fleet: credentials that change, and clusters that leave and come back.
 
 mod dying;
+mod identity;
+mod marks;
+mod own;
 mod profiles;
 mod refused;
 
@@ -68,7 +71,13 @@ pub(crate) fn tests() -> Vec<Group> {
         ],
         a_cluster_that_was_given_up_comes_back after [an_unreachable_cluster_leaves_things_behind_and_says_so],
     };
-    vec![list.build(), dying::tests()]
+    vec![
+        list.build(),
+        dying::tests(),
+        identity::tests(),
+        marks::tests(),
+        own::tests(),
+    ]
 }
 
 fn set_up() -> Fleet {

@@ -15,11 +15,11 @@ use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer, clock, testing};
 use windlass_member::claim::{COPY, Elsewhere, Hub, hub_name};
 use windlass_member::release::Kept;
-use windlass_status::conditions::{NewCondition, find, set, status as status_of};
+use windlass_status::conditions::{NewCondition, find, remove, set, status as status_of};
 
 use super::{Connection, Members};
 
-/// Condition of a cluster that another hub manages or managed: whether this hub manages it.
+/// Condition of a cluster that another hub manages or managed, or that is the hub's own: whether this hub manages it.
 pub const CLAIMED: &str = "Claimed";
 /// Condition of a cluster that is leaving: whether the placed objects still exist, without an owner.
 pub const RELEASED: &str = "Released";
@@ -102,10 +102,32 @@ impl Members {
         cluster: &MemberCluster,
         next: Option<MemberClusterStatus>,
     ) -> Option<MemberClusterStatus> {
+        if self.is_marked_as_own(cluster) {
+            let own = Elsewhere::the_hub(&cluster.name_any());
+            return with_claim(cluster, next, Some(&own), clock::now());
+        }
         match self.elsewhere.get(&cluster.name_any()) {
             Some(elsewhere) => with_claim(cluster, next, elsewhere.as_ref(), clock::now()),
             None => next,
         }
+    }
+
+    /// The status to write for a cluster with an agent. Such a cluster has no claim, so it has the condition only
+    /// while it is the hub's own.
+    pub(super) fn with_own_cluster(
+        &self,
+        cluster: &MemberCluster,
+        next: Option<MemberClusterStatus>,
+    ) -> Option<MemberClusterStatus> {
+        if self.is_marked_as_own(cluster) {
+            return self.with_claim(cluster, next);
+        }
+        if unclaimed_reason(cluster).is_none() {
+            return next;
+        }
+        let mut next = next.or_else(|| cluster.status.clone())?;
+        remove(next.conditions.as_mut()?, CLAIMED);
+        Some(next)
     }
 
     /// Runs before the hub's rights on a leaving cluster are removed: checks whether another hub manages it, and
@@ -135,16 +157,29 @@ impl Members {
     }
 }
 
+/// Whether another hub has taken the cluster over.
 fn has_lost(cluster: &MemberCluster) -> bool {
+    unclaimed_reason(cluster).is_some_and(|reason| reason != Elsewhere::IS_THE_HUB)
+}
+
+/// Whether the status of a member reports that it is the hub's own cluster.
+#[must_use]
+pub fn is_the_hub(cluster: &MemberCluster) -> bool {
+    unclaimed_reason(cluster) == Some(Elsewhere::IS_THE_HUB)
+}
+
+/// Why this hub does not manage the cluster, according to the status.
+fn unclaimed_reason(cluster: &MemberCluster) -> Option<&str> {
     let conditions = cluster
         .status
         .as_ref()
         .and_then(|s| s.conditions.as_deref());
     find(conditions.unwrap_or_default(), CLAIMED)
-        .is_some_and(|condition| status_of(condition) == Status::False)
+        .filter(|condition| status_of(condition) == Status::False)
+        .map(|condition| condition.reason.as_str())
 }
 
-/// The condition is added when another hub manages the cluster. Other fleets never have it.
+/// The condition is added when this hub does not manage the cluster. Other fleets never have it.
 fn with_claim(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
@@ -153,7 +188,7 @@ fn with_claim(
 ) -> Option<MemberClusterStatus> {
     let (status, reason, message) = match elsewhere {
         Some(elsewhere) => (Status::False, elsewhere.reason, elsewhere.message.clone()),
-        None if !has_lost(cluster) => return next,
+        None if unclaimed_reason(cluster).is_none() => return next,
         None => (
             Status::True,
             "ManagedByThisHub",

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
-use windlass_api::{ObjectKey, names};
+use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{Cache, CacheOptions, ConnectOptions, connect, parse_stored_kubeconfig};
 use windlass_member::{Member, MemberOptions, credentials};
 use windlass_status::digest::Digest;
@@ -43,6 +43,14 @@ impl Members {
             .as_ref()
             .and_then(|data| data.get(credentials::KUBECONFIG_KEY))
             .ok_or_else(|| unusable(&format!("it has no key {}", credentials::KUBECONFIG_KEY)))?;
+        let cluster_uid = secret.annotations().get(labels::CLUSTER_UID);
+        if self.is_another(name, cluster_uid) {
+            return Err(format!(
+                "{place} is for another cluster than the one in the annotation {} of MemberCluster {name}; run \
+                 windlass join {name} --replace again",
+                labels::CLUSTER_UID
+            ));
+        }
         let digest = Digest::of_bytes(&bytes.0);
         if self
             .connections
@@ -57,13 +65,31 @@ impl Members {
         let client = connect(kubeconfig, &ConnectOptions::new(name), &self.requests)
             .await
             .map_err(|error| unusable(&error.to_string()))?;
-        let previous = self.disconnect(name);
+        // What the hub knows about a replaced cluster says nothing about the new one.
+        let old = self.connections.get(name);
+        let is_same = old.is_some_and(|old| {
+            old.cluster_uid.is_none() || old.cluster_uid.as_ref() == cluster_uid
+        });
+        let previous = self.disconnect(name).filter(|_| is_same);
         let expiry = credentials::expiry(&secret);
         let mut connection = self.connection(name, client, digest, expiry, previous);
         connection.endpoint = endpoint;
+        connection.cluster_uid = cluster_uid.cloned();
         self.connections.insert(name.to_owned(), connection);
         self.wake(name);
         Ok(())
+    }
+
+    /// Whether credentials are for another cluster than the MemberCluster. `join --replace` changes both, and neither
+    /// cluster must get what the labels of the other one select.
+    pub(super) fn is_another(&self, name: &str, credentials_for: Option<&String>) -> bool {
+        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let recorded = cluster
+            .as_ref()
+            .and_then(|cluster| cluster.annotations().get(labels::CLUSTER_UID));
+        recorded
+            .zip(credentials_for)
+            .is_some_and(|(recorded, uid)| recorded != uid)
     }
 
     fn connection(
@@ -110,6 +136,7 @@ impl Members {
             pods: Cache::start("pods", Api::all(client.clone()), running, pods),
             client,
             secret,
+            cluster_uid: None,
             expires,
             endpoint: None,
             state: Arc::new(Mutex::new(previous.unwrap_or_else(|| Liveness {

@@ -101,7 +101,7 @@ impl Members {
         if problem.is_none() && asked(&cluster).is_none() {
             let (live, elsewhere) = self.take_stock(&cluster).await?;
             cluster = live;
-            if let Some(elsewhere) = elsewhere {
+            if let Some(elsewhere) = elsewhere.filter(|elsewhere| !elsewhere.is_the_hub()) {
                 let message = format!(
                     "Left; nothing was changed on the cluster: {}",
                     elsewhere.message
@@ -344,6 +344,7 @@ impl Members {
 
     /// Removes the hub's finalizer from a MemberCluster that is being deleted.
     pub(super) async fn remove_finalizer(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+        self.remember(cluster).await?;
         let ours = [labels::MEMBER_FINALIZER];
         if let Some(live) = self.writer.remove_finalizers(cluster, &ours).await? {
             // Otherwise the next reconcile would treat the cluster as still leaving.

@@ -471,7 +471,7 @@ fn reports_diff(binding: &Binding) -> bool {
 }
 
 /// Whether the agent has reported on the current version of a Work.
-fn has_report(work: &WorkMeta) -> bool {
+pub(super) fn has_report(work: &WorkMeta) -> bool {
     let status = work.status.as_ref();
     [Stage::Applied, Stage::DiffReported].iter().any(|stage| {
         status

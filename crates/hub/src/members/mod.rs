@@ -8,10 +8,12 @@ pub mod claims;
 mod connect;
 mod contact;
 pub mod facts;
+pub mod former;
 mod kind;
 pub mod leave;
 pub mod left_behind;
 pub mod migrate;
+mod own_cluster;
 pub mod profile;
 pub mod profiles;
 pub mod pull;
@@ -39,6 +41,7 @@ use windlass_member::{Member, credentials};
 use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
+use self::former::Former;
 use self::migrate::Mode;
 use self::profiles::Profiles;
 use self::status::Endpoint;
@@ -84,6 +87,8 @@ pub struct Members {
     identity: Arc<OnceLock<(String, Seat)>>,
     /// Which other hub manages a cluster, as of the last check.
     elsewhere: Arc<DashMap<String, Option<Elsewhere>>>,
+    /// By cluster: the UID of its MemberCluster, and whether its agent runs on the hub's own cluster.
+    agent_places: Arc<DashMap<String, (Option<String>, bool)>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_expiry: IntGaugeVec,
@@ -96,6 +101,8 @@ struct Connection {
     client: Client,
     /// Digest of the stored kubeconfig, to detect a rotated one.
     secret: Digest,
+    /// The cluster that the credentials are for, if `join` has recorded that.
+    cluster_uid: Option<String>,
     expires: Option<Timestamp>,
     endpoint: Option<Endpoint>,
     nodes: Cache<workload::NodeResources>,
@@ -146,6 +153,7 @@ impl Members {
             awaiting_contact: Arc::default(),
             identity: Arc::default(),
             elsewhere: Arc::default(),
+            agent_places: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
                 "1 if a member cluster answers, else 0.",
@@ -177,7 +185,8 @@ impl Members {
     pub fn get(&self, cluster: &str) -> Option<Arc<Member>> {
         let connection = self.connections.get(cluster)?;
         let silent = connection.state.lock().healthy == Some(false);
-        (!silent).then(|| Arc::clone(&connection.member))
+        let is_replaced = self.is_another(cluster, connection.cluster_uid.as_ref());
+        (!silent && !is_replaced).then(|| Arc::clone(&connection.member))
     }
 
     /// The clusters of these bindings that have stopped answering, or whose agents have stopped reporting.
@@ -232,8 +241,10 @@ impl Members {
             self.contacts.remove(name);
             self.asked_to_leave.remove(name);
             self.awaiting_contact.remove(name);
+            self.agent_places.remove(name);
             return self.clear_orphan(name).await;
         };
+        let cluster = self.protect_sources(cluster).await?;
         let stays = cluster.metadata.deletion_timestamp.is_none();
         let migrates = self
             .changes_to(&cluster)
@@ -336,12 +347,17 @@ impl Members {
         drop(self.token_expiry.remove_label_values(&[name]));
     }
 
-    /// Sets the finalizer and the label with the cluster's own name in one write.
+    /// Sets the finalizer and the label with the cluster's own name in one write. A cluster that comes back gets its
+    /// labels and taints with that write, before any placement can select it.
     async fn ensure_marks(
         &self,
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
         let mut changed = (*cluster).clone();
+        let former = self.recall(&cluster).await?;
+        if let Some(former) = &former {
+            former.restore(&mut changed);
+        }
         finalizers::add(&mut changed, labels::MEMBER_FINALIZER);
         let name = cluster.name_any();
         changed
@@ -352,6 +368,10 @@ impl Members {
         }
         let live = self.writer.replace(&changed).await?;
         self.world.clusters.observe(live.clone());
+        if former.is_some() {
+            tracing::info!("the cluster has its earlier labels and taints again");
+            Former::forget(&self.writer, &live.name_any()).await?;
+        }
         Ok(Arc::new(live))
     }
 

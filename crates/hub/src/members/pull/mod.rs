@@ -94,7 +94,8 @@ impl Members {
             heartbeat_every,
             is_settled: agent.known_since.is_settled(now, heartbeat_every),
         };
-        match status::desired(cluster, &facts, clock::now()) {
+        let status = status::desired(cluster, &facts, clock::now());
+        match self.with_own_cluster(cluster, status) {
             Some(status) => {
                 self.put_status(cluster, status).await?;
             }

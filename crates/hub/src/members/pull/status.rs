@@ -25,12 +25,13 @@ use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 use crate::members::usage::{moved, thousandths};
 
 /// Types of the cluster's own conditions. An agent does not write these.
-const OWN: [&str; 5] = [
+const OWN: [&str; 6] = [
     "ReadyToJoin",
     "Joined",
     "Healthy",
     "CredentialsValid",
     "Migrating",
+    "Claimed",
 ];
 
 /// The known facts about a cluster with an agent.

@@ -1,0 +1,216 @@
+//! The labels and taints of a cluster that has left. They determine which overrides apply, so a cluster that came
+//! back without them would get other versions of its running apps.
+//!
+//! The hub keeps them in a ConfigMap in its own namespace, and not on the cluster: the administrator of a member must
+//! not be able to choose its labels, and with them the Secrets that it gets.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt;
+use serde::{Deserialize, Serialize};
+use windlass_api::member::{Identity, MemberCluster, Taint};
+use windlass_api::{finalizers, labels, names};
+use windlass_cluster::{ApiError, Writer};
+use windlass_plan::cluster::is_push;
+
+use super::Members;
+
+/// Key of the record in the ConfigMap.
+const KEY: &str = "cluster.json";
+
+/// What a MemberCluster had when it was deleted.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Former {
+    /// The UID of the cluster's namespace `kube-system`, if the hub knew it.
+    pub cluster_uid: Option<String>,
+    /// The identity of its agent, or the hub's account.
+    pub identity: Identity,
+    /// Its labels, except for the one with its name.
+    pub labels: BTreeMap<String, String>,
+    /// Its taints.
+    pub taints: Vec<Taint>,
+}
+
+impl Former {
+    fn of(cluster: &MemberCluster) -> Self {
+        let mut own = cluster.labels().clone();
+        own.remove(labels::MEMBER_NAME);
+        Self {
+            cluster_uid: cluster.annotations().get(labels::CLUSTER_UID).cloned(),
+            identity: cluster.spec.identity.clone(),
+            labels: own,
+            taints: cluster.spec.taints.clone().unwrap_or_default(),
+        }
+    }
+
+    /// The name of the ConfigMap for a cluster.
+    #[must_use]
+    pub fn name(cluster: &str) -> String {
+        format!("windlass-left-{cluster}")
+    }
+
+    /// Reads the record for a cluster of that name, if there is one.
+    ///
+    /// # Errors
+    /// See [`ApiError`]; `Rejected` if the record is not valid.
+    pub async fn read(hub: &Writer, cluster: &str) -> Result<Option<Self>, ApiError> {
+        let Some(stored) = stored(hub, cluster).await? else {
+            return Ok(None);
+        };
+        let text = stored.data.as_ref().and_then(|data| data.get(KEY));
+        serde_json::from_str(text.map_or("", String::as_str)).map_err(|error| {
+            ApiError::Rejected(format!(
+                "{KEY} in ConfigMap {}/{} is not valid: {error}; correct it, or delete the ConfigMap to let \
+                 {cluster} join without its earlier labels and taints",
+                names::HUB_NAMESPACE,
+                stored.name_any()
+            ))
+        })
+    }
+
+    /// Deletes the record for a cluster of that name, if there is one.
+    ///
+    /// # Errors
+    /// See [`ApiError`].
+    pub async fn forget(hub: &Writer, cluster: &str) -> Result<(), ApiError> {
+        match stored(hub, cluster).await? {
+            Some(stored) => hub.delete(&stored).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Adds the labels and taints whose keys a MemberCluster does not have.
+    pub fn restore(&self, cluster: &mut MemberCluster) {
+        for (key, value) in &self.labels {
+            let entry = cluster.labels_mut().entry(key.clone());
+            entry.or_insert_with(|| value.clone());
+        }
+        let given = cluster.spec.taints.clone().unwrap_or_default();
+        for taint in &self.taints {
+            if given.iter().all(|given| given.key != taint.key) {
+                let taints = cluster.spec.taints.get_or_insert_default();
+                taints.push(taint.clone());
+            }
+        }
+    }
+
+    /// Whether a new MemberCluster stands for the cluster that has left, as far as that is known.
+    fn is_of(&self, cluster: &MemberCluster) -> bool {
+        let uid = cluster.annotations().get(labels::CLUSTER_UID);
+        if let Some((was, is)) = self.cluster_uid.as_ref().zip(uid) {
+            return was == is;
+        }
+        let (was, is) = (&self.identity, &cluster.spec.identity);
+        (&was.kind, &was.namespace, &was.name) == (&is.kind, &is.namespace, &is.name)
+    }
+
+    /// Replaces the record for a cluster. Without labels and taints, there is none.
+    async fn write(&self, hub: &Writer, cluster: &str) -> Result<(), ApiError> {
+        if self.labels.is_empty() && self.taints.is_empty() {
+            return Self::forget(hub, cluster).await;
+        }
+        let text = serde_json::to_string_pretty(self)
+            .map_err(|error| ApiError::Rejected(error.to_string()))?;
+        let data = Some(BTreeMap::from([(KEY.to_owned(), text)]));
+        match stored(hub, cluster).await? {
+            Some(live) if live.data == data => Ok(()),
+            Some(live) => hub.replace(&ConfigMap { data, ..live }).await.map(drop),
+            None => {
+                let mut new = ConfigMap {
+                    data,
+                    ..ConfigMap::default()
+                };
+                new.metadata.name = Some(Self::name(cluster));
+                new.metadata.namespace = Some(names::HUB_NAMESPACE.to_owned());
+                hub.create(&new).await.map(drop)
+            }
+        }
+    }
+}
+
+async fn stored(hub: &Writer, cluster: &str) -> Result<Option<ConfigMap>, ApiError> {
+    hub.get(Some(names::HUB_NAMESPACE), &Former::name(cluster))
+        .await
+}
+
+impl Members {
+    /// Records the labels and taints of a cluster before its MemberCluster disappears. A rejection must not keep the
+    /// cluster from leaving: the hub's namespace may be being deleted, too.
+    pub(super) async fn remember(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+        let (former, name) = (Former::of(cluster), cluster.name_any());
+        match former.write(&self.writer, &name).await {
+            Err(ApiError::Rejected(why) | ApiError::NotFound(why)) => {
+                tracing::warn!(
+                    labels = ?former.labels,
+                    taints = ?former.taints,
+                    error = why,
+                    "can't record the labels and taints of cluster {name}; if it joins again, set them with \
+                     windlass join --label and --taint"
+                );
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    /// The record for a MemberCluster that somebody has just created without `join`. If the hub has no credentials
+    /// for it yet, `join` follows, and that can tell whether it is the same cluster.
+    pub(super) async fn recall(&self, cluster: &MemberCluster) -> Result<Option<Former>, ApiError> {
+        let name = cluster.name_any();
+        if finalizers::has(cluster, labels::MEMBER_FINALIZER)
+            || is_push(cluster) && !self.has_credentials(&name)
+        {
+            return Ok(None);
+        }
+        match Former::read(&self.writer, &name).await {
+            Ok(former) => Ok(former.filter(|former| former.is_of(cluster))),
+            Err(ApiError::Rejected(error)) => {
+                tracing::warn!(error, "can't read the cluster's earlier labels and taints");
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn cluster(metadata: &Value, user: &str, taints: &[(&str, &str)]) -> MemberCluster {
+        let taint = |(key, value): &(&str, &str)| json!({"key": key, "value": value, "effect": "NoSchedule"});
+        let taints: Vec<Value> = taints.iter().map(taint).collect();
+        let spec = json!({"identity": {"kind": "User", "name": user}, "taints": taints});
+        serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
+    }
+
+    #[test]
+    fn what_the_new_member_cluster_sets_wins() {
+        let old = json!({"labels": {"env": "prod", "zone": "a", labels::MEMBER_NAME: "east"}});
+        let former = Former::of(&cluster(&old, "u", &[("gpu", "1"), ("team", "x")]));
+        let mut new = cluster(&json!({"labels": {"zone": "b"}}), "u", &[("gpu", "2")]);
+        former.restore(&mut new);
+        let both = json!({"labels": {"env": "prod", "zone": "b"}});
+        assert_eq!(new, cluster(&both, "u", &[("gpu", "2"), ("team", "x")]));
+    }
+
+    #[test]
+    fn another_cluster_of_the_same_name_gets_nothing() {
+        let known = |uid: &str| json!({"annotations": {labels::CLUSTER_UID: uid}});
+        let former = Former::of(&cluster(&known("a"), "u", &[]));
+        for (metadata, user, expected) in [
+            (known("a"), "other", true),
+            (known("b"), "u", false),
+            (json!({}), "u", true),
+            (json!({}), "other", false),
+        ] {
+            let new = cluster(&metadata, user, &[]);
+            assert_eq!(former.is_of(&new), expected, "{metadata} {user}");
+        }
+    }
+}

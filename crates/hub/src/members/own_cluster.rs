@@ -1,0 +1,99 @@
+//! A member that is the hub's own cluster. The objects that the hub would place there are its sources, so it neither
+//! delivers nor removes anything, and deletes such a member's Works without their objects.
+//!
+//! | evidence | who finds it |
+//! |---|---|
+//! | the annotation `windlass.dev/cluster-uid` has the hub's UID | this module |
+//! | the hub's credentials lead to a cluster with the hub's UID | the engine, before any write ([`windlass_member::claim`]) |
+//! | the AppliedWork for one of the member's Works is on the hub | this module, which then sets the annotation |
+
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_api::member::MemberCluster;
+use windlass_api::work::AppliedWork;
+use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::ApiError;
+use windlass_member::claim::Elsewhere;
+
+use super::Members;
+use super::migrate::has_report;
+use crate::pull::abandon::abandon;
+
+impl Members {
+    /// Why nothing is delivered to or removed from a member, if it is the hub's own cluster. This costs one request
+    /// per process for a member with an agent, and none for others.
+    pub(crate) async fn own_cluster(&self, name: &str) -> Result<Option<Elsewhere>, ApiError> {
+        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+            return Ok(None);
+        };
+        let is_own = self.is_marked_as_own(&cluster) || self.has_agent_here(&cluster).await?;
+        Ok(is_own.then(|| Elsewhere::the_hub(name)))
+    }
+
+    pub(super) fn is_marked_as_own(&self, cluster: &MemberCluster) -> bool {
+        let recorded = cluster.annotations().get(labels::CLUSTER_UID);
+        self.identity
+            .get()
+            .is_some_and(|(uid, _)| recorded == Some(uid))
+    }
+
+    /// Whether the member's agent applies its Works to the hub's cluster. An agent does not report where it runs, so
+    /// this is known only after it has applied a Work.
+    async fn has_agent_here(&self, cluster: &MemberCluster) -> Result<bool, ApiError> {
+        let name = cluster.name_any();
+        if let Some(known) = self.agent_places.get(&name)
+            && known.0 == cluster.metadata.uid
+        {
+            return Ok(known.1);
+        }
+        let namespace = names::member_namespace(&name);
+        let works = self.world.pull.works.in_namespace(&namespace);
+        let reported = works.iter().filter(|work| has_report(work));
+        let Some(work) = reported.map(|work| work.name_any()).min() else {
+            return Ok(false);
+        };
+        let is_here = match self.writer.get::<AppliedWork>(None, &work).await {
+            Ok(applied) => applied.is_some_and(|applied| applied.spec.work_namespace == namespace),
+            // The hub may still have the rights of an earlier version.
+            Err(ApiError::Rejected(_)) => false,
+            Err(error) => return Err(error),
+        };
+        self.agent_places
+            .insert(name.clone(), (cluster.uid(), is_here));
+        if is_here {
+            self.world.queues.clusters.add(name);
+        }
+        Ok(is_here)
+    }
+
+    /// Stops the agent of the hub's own cluster from writing to the sources. Returns the updated cluster.
+    pub(super) async fn protect_sources(
+        &self,
+        mut cluster: Arc<MemberCluster>,
+    ) -> Result<Arc<MemberCluster>, ApiError> {
+        let name = cluster.name_any();
+        let Some((uid, _)) = self.identity.get() else {
+            return Ok(cluster);
+        };
+        if !self.writer.gate().is_open() || self.own_cluster(&name).await?.is_none() {
+            return Ok(cluster);
+        }
+        // The annotation comes first, because the Works are the evidence.
+        if !self.is_marked_as_own(&cluster) {
+            let mut changed = (*cluster).clone();
+            let key = labels::CLUSTER_UID.to_owned();
+            changed.annotations_mut().insert(key, uid.clone());
+            let live = self.writer.replace(&changed).await?;
+            self.world.clusters.observe(live.clone());
+            cluster = Arc::new(live);
+        }
+        // From now on the annotation alone decides, so that `--replace` can change it.
+        self.agent_places.remove(&name);
+        let pull = &self.world.pull;
+        for work in pull.works.in_namespace(&names::member_namespace(&name)) {
+            abandon(&self.writer, pull, &work).await?;
+        }
+        Ok(cluster)
+    }
+}

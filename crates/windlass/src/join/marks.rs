@@ -1,0 +1,201 @@
+//! The flags `--label` and `--taint`.
+
+use kube::ResourceExt;
+use windlass_api::member::{MemberCluster, Taint};
+use windlass_api::{labels, names};
+
+/// Maximum length of a value, and of a key without its prefix.
+const LONGEST: usize = 63;
+/// The rule for both, for messages.
+const FORM: &str =
+    "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
+
+#[derive(clap::Args)]
+pub struct Marks {
+    /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
+    /// Repeat the flag, or separate labels with commas.
+    #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = label)]
+    labels: Vec<Edit>,
+    /// Set a taint of the cluster before anything is delivered: KEY or KEY=VALUE, with or without :NoSchedule. KEY-
+    /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
+    #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
+    taints: Vec<Edit>,
+}
+
+/// A key with its new value; none: it is removed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Edit {
+    key: String,
+    value: Option<String>,
+}
+
+impl Marks {
+    /// Fails if two flags contradict each other.
+    pub fn check(&self) -> Result<(), String> {
+        for (flag, edits) in [("label", &self.labels), ("taint", &self.taints)] {
+            let is_contradicted = |edit: &&Edit| {
+                let differs = |other: &Edit| other.key == edit.key && other.value != edit.value;
+                edits.iter().any(differs)
+            };
+            if let Some(Edit { key, .. }) = edits.iter().find(is_contradicted) {
+                return Err(format!(
+                    "--{flag} has different values for {key}; keep only one"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    pub fn apply(&self, cluster: &mut MemberCluster) {
+        for Edit { key, value } in &self.labels {
+            match value {
+                Some(value) => drop(cluster.labels_mut().insert(key.clone(), value.clone())),
+                None => drop(cluster.labels_mut().remove(key)),
+            }
+        }
+        for Edit { key, value } in &self.taints {
+            let wanted = value.as_ref().map(|value| Taint {
+                key: key.clone(),
+                value: (!value.is_empty()).then(|| value.clone()),
+                ..Taint::default()
+            });
+            let mut taints = cluster.spec.taints.take().unwrap_or_default();
+            taints.retain(|taint| taint.key != *key || Some(taint) == wanted.as_ref());
+            let missing = wanted.filter(|wanted| !taints.contains(wanted));
+            taints.extend(missing);
+            cluster.spec.taints = (!taints.is_empty()).then_some(taints);
+        }
+    }
+}
+
+/// The flags that set these labels and taints.
+pub fn as_flags<'a>(
+    labels: impl IntoIterator<Item = (&'a String, &'a String)>,
+    taints: &[Taint],
+) -> String {
+    let labels = labels.into_iter();
+    let labels = labels.map(|(key, value)| format!("--label {key}={value}"));
+    let taints = taints.iter().map(|taint| match &taint.value {
+        Some(value) => format!("--taint {}={value}", taint.key),
+        None => format!("--taint {}", taint.key),
+    });
+    labels.chain(taints).collect::<Vec<_>>().join(" ")
+}
+
+fn label(text: &str) -> Result<Edit, String> {
+    let edit = match (text.split_once('='), text.strip_suffix('-')) {
+        (Some((key, value)), _) => edit(key, Some(value))?,
+        (None, Some(key)) => edit(key, None)?,
+        (None, None) => return Err("use KEY=VALUE to set a label, or KEY- to remove one".into()),
+    };
+    if edit.key == labels::MEMBER_NAME {
+        return Err("the hub sets this label to the cluster's name".into());
+    }
+    Ok(edit)
+}
+
+fn taint(text: &str) -> Result<Edit, String> {
+    let (text, is_removed) = text
+        .strip_suffix('-')
+        .map_or((text, false), |text| (text, true));
+    let (text, effect) = text.split_once(':').unwrap_or((text, "NoSchedule"));
+    if effect != "NoSchedule" {
+        return Err("the only effect of a cluster's taint is NoSchedule".into());
+    }
+    match (text.split_once('='), is_removed) {
+        (Some(_), true) => Err("use KEY- without a value to remove a taint".into()),
+        (Some((key, value)), false) => edit(key, Some(value)),
+        (None, _) => edit(text, (!is_removed).then_some("")),
+    }
+}
+
+fn edit(key: &str, value: Option<&str>) -> Result<Edit, String> {
+    let name = match key.split_once('/') {
+        Some((prefix, name)) if names::is_object_name(prefix) => name,
+        Some(_) => return Err("a key's prefix must be a domain name, such as example.com".into()),
+        None => key,
+    };
+    if !is_word(name) {
+        return Err(format!("a key must have {FORM}"));
+    }
+    if value.is_some_and(|value| !value.is_empty() && !is_word(value)) {
+        return Err(format!("a value must have {FORM}"));
+    }
+    Ok(Edit {
+        key: key.to_owned(),
+        value: value.map(str::to_owned),
+    })
+}
+
+fn is_word(text: &str) -> bool {
+    let is_end = |c: char| c.is_ascii_alphanumeric();
+    text.len() <= LONGEST
+        && text.starts_with(is_end)
+        && text.ends_with(is_end)
+        && text.chars().all(|c| is_end(c) || "-_.".contains(c))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Command {
+        #[command(flatten)]
+        marks: Marks,
+    }
+
+    fn parse(flags: &str) -> Result<Marks, String> {
+        let words = ["join"].into_iter().chain(flags.split(' '));
+        let command = Command::try_parse_from(words).map_err(|error| error.to_string())?;
+        command.marks.check().map(|()| command.marks)
+    }
+
+    #[test]
+    fn flags_change_only_the_keys_that_they_name() {
+        let mut cluster = MemberCluster::default();
+        for (flags, expected) in [
+            (
+                "--label a=1,example.com/b= --taint x --taint y=1:NoSchedule",
+                "--label a=1 --label example.com/b= --taint x --taint y=1",
+            ),
+            (
+                "--label a=2 --taint x",
+                "--label a=2 --label example.com/b= --taint x --taint y=1",
+            ),
+            (
+                "--label example.com/b-,c- --taint y=2,x:NoSchedule-",
+                "--label a=2 --taint y=2",
+            ),
+        ] {
+            parse(flags).unwrap().apply(&mut cluster);
+            let taints = cluster.spec.taints.as_deref().unwrap();
+            assert_eq!(as_flags(cluster.labels(), taints), expected, "{flags}");
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_explained() {
+        let long = format!("--label a={}", "b".repeat(64));
+        for (flags, words) in [
+            ("--label env", "use KEY=VALUE"),
+            ("--label =prod", "a key must have"),
+            ("--label a/b/c=d", "a key must have"),
+            ("--label Example.com/a=b", "a domain name"),
+            ("--label env=prod-", "a value must have"),
+            ("--label env=é", "a value must have"),
+            (&long, "a value must have"),
+            ("--label kubernetes-fleet.io/member-name=a", "the hub sets"),
+            ("--label a=1 --label a=2", "different values for a"),
+            ("--taint a,a-", "different values for a"),
+            ("--taint a:NoExecute", "the only effect"),
+            ("--taint a=b-", "without a value"),
+            ("--taint :NoSchedule", "a key must have"),
+        ] {
+            let error = parse(flags).err().unwrap();
+            assert!(error.contains(words), "{flags}: {error}");
+        }
+    }
+}
