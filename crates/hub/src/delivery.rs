@@ -26,7 +26,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_member::{Desired, Outcome};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::refused::UNCHANGED;
-use windlass_plan::binding_status::report::{desired_digest, ignored};
+use windlass_plan::binding_status::report::{Report, desired_digest, ignored};
 use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission;
@@ -148,6 +148,11 @@ impl Delivery {
         // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
         // on the cluster are not recreated.
         if live.metadata.deletion_timestamp.is_some() {
+            return Ok(Next::Event);
+        }
+        if let Some(own) = self.members.own_cluster(cluster).await? {
+            let refuse = |report: &mut Report<'_>| report.sync_failed(own.message);
+            self.write_status(&binding, About::Nothing, refuse).await?;
             return Ok(Next::Event);
         }
         let master = ObjectKey::namespaced(&key.namespace, &binding.spec.resource_snapshot_name);

@@ -32,6 +32,9 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let cluster = &binding.spec.target_cluster;
+        if self.members.own_cluster(cluster).await?.is_some() {
+            return self.let_go(binding).await;
+        }
         let placement = parent(binding);
         let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
         let Some(known) = known.filter(|_| {
