@@ -100,7 +100,7 @@ fn limits_and_pod_security_need_a_permission() {
 /// An earlier version of the hub placed these objects without the flag.
 fn what_is_no_longer_allowed_stays_on_the_clusters() {
     let mut fleet = set_up("tenants-upgrade", &[QUOTA_FLAG]);
-    place_in_envelope(&fleet, "quota", &quota(1000));
+    place_in_envelope(&fleet, "quota", &quota(100));
     fleet.apply("hub", RANGE);
     place(
         &fleet,
@@ -118,7 +118,7 @@ fn what_is_no_longer_allowed_stays_on_the_clusters() {
     for name in ["quota", "range"] {
         is_refused(&fleet, name, "quota");
     }
-    place_in_envelope(&fleet, "quota", &quota(2000));
+    place_in_envelope(&fleet, "quota", &quota(200));
     drop(fleet.settled(|line| !line.contains("memberclusters")));
     let pods = |fleet: &Fleet| {
         fleet.get(
@@ -129,12 +129,10 @@ fn what_is_no_longer_allowed_stays_on_the_clusters() {
     };
     assert_eq!(
         (uids(&fleet), pods(&fleet)),
-        (before.clone(), "1000".to_owned())
+        (before.clone(), "100".to_owned())
     );
     fleet.kill_hub();
     fleet.start_hub_with(&[QUOTA_FLAG]);
-    eventually("the change arrives with the flag", || {
-        pods(&fleet) == "2000"
-    });
+    eventually("the change arrives with the flag", || pods(&fleet) == "200");
     assert_eq!(uids(&fleet), before);
 }
