@@ -26,6 +26,7 @@ mod replicas;
 mod restore;
 mod rollout;
 mod runs;
+mod tenants;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -48,5 +49,6 @@ fn main() -> std::process::ExitCode {
         restore::tests(),
         rollout::tests(),
         runs::tests(),
+        tenants::tests(),
     ])
 }
