@@ -3,10 +3,12 @@
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
+use windlass_render::deletion::{Case, Cause, Contents, Verdict, decide};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
@@ -67,7 +69,7 @@ impl Member {
         } else if !record.is_taking {
             let listed: Vec<ManifestId> = objects.iter().map(|object| object.id.clone()).collect();
             for entry in facts.inventory.surplus(listed.iter()) {
-                objects.extend(self.preview_surplus(&entry, &facts).await?);
+                objects.extend(self.preview_surplus(&entry, desired, &facts).await?);
             }
         }
         Ok(objects)
@@ -199,10 +201,11 @@ impl Member {
             .then(|| format!("FullComparison then reports drift at {}", fields.summary()))
     }
 
-    /// An object that has left the placement, if the hub would delete it. Adopted and shared objects stay.
+    /// An object that has left the placement, if the hub would delete it. Adopted, shared and kept objects stay.
     async fn preview_surplus(
         &self,
         entry: &AppliedResourceMeta,
+        desired: &Desired,
         facts: &Facts,
     ) -> Result<Option<ObjectPreview>, ApiError> {
         let id = id_of(entry);
@@ -217,15 +220,22 @@ impl Member {
             is_owned_by(live, &facts.work_uid)
                 && live.metadata.owner_references.iter().flatten().count() == 1
         });
-        Ok(live.map(|live| {
-            let live = Manifest::of_snapshot(as_json(&live));
-            ObjectPreview {
-                id,
-                member: Some(comparable(&live, &live.object)),
-                ..ObjectPreview::default()
-            }
+        let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
+        let live = live.filter(|live| is_pruned(live, &desired.parent.placement));
+        Ok(live.map(|live| ObjectPreview {
+            id,
+            member: Some(comparable(&live, &live.object)),
+            ..ObjectPreview::default()
         }))
     }
+}
+
+/// Whether the hub would delete an object that has left the placement, unless another placement wants it.
+fn is_pruned(live: &Manifest, placement: &ObjectKey) -> bool {
+    let object = (&live.id, &live.object);
+    let mut case = Case::new(object, placement, Some(Cause::Removed), &[]);
+    case.contents = Contents::Nothing;
+    matches!(decide(&case), Verdict::Delete(_))
 }
 
 fn of_another_placement(desired: &Desired) -> ObjectPreview {

@@ -1,25 +1,30 @@
 //! `windlass plan`: what a placement would do, without doing it.
 
+pub mod deletions;
 pub mod ending;
+pub mod input;
 pub mod proposal;
 mod switch;
 pub mod text;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use kube::{Api, Client};
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, Time};
 use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::{self, Preview, Proposal};
 
+use self::input::Input;
 use crate::cli::{self, Failure, api_failure};
 use crate::connection::Connection;
 use crate::output::{Output, fleet_name};
@@ -30,11 +35,12 @@ use crate::placeable::Placeable;
   windlass plan -f placement.yaml               preview a new or changed placement
   windlass plan web --set spec.policy.numberOfClusters=5
   windlass plan web -n team -f changed.yaml -o json
+  windlass plan web --delete -f renamed.yaml    preview the deletion of web, after renamed.yaml is applied
 
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
 pub struct Args {
-    /// Name of an existing placement; not needed with --file.
+    /// Name of an existing placement; not needed with --file, unless the file contains several.
     placement: Option<String>,
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
@@ -46,6 +52,9 @@ pub struct Args {
     /// field.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+    /// Preview the deletion of PLACEMENT. Nothing is deleted.
+    #[arg(long, requires = "placement")]
+    delete: bool,
     #[command(flatten)]
     connection: Connection,
     /// Output format.
@@ -71,7 +80,9 @@ pub struct View {
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     switch_to_apply: Vec<switch::Switch>,
-    /// What was passed over in the manifest.
+    /// The objects that are deleted or recreated, and those that stay although the placement drops them.
+    pub deletions: Vec<Deletion>,
+    /// What was passed over in the manifest, or could not be read.
     pub warnings: Vec<String>,
 }
 
@@ -88,21 +99,30 @@ impl View {
     /// Reads the hub, and plans. `set` has changes as `PATH=VALUE`.
     pub async fn read(
         client: &Client,
-        wanted: proposal::Wanted,
+        input: Input,
         set: &[String],
         filter: ApiFilter,
     ) -> Result<Self, Failure> {
-        let existing = existing(client, &wanted.key).await?;
-        let made = proposal::make(wanted, existing.as_ref(), set)?;
-        let proposal = Proposal {
-            placement: made.placement,
-            exists: existing.is_some(),
-            filter,
-        };
+        let (mut proposal, mut warnings) = propose(client, input.subject, set, &filter).await?;
+        if input.deletes {
+            let since = &mut proposal.placement.metadata.deletion_timestamp;
+            since.get_or_insert(Time(clock::now()));
+        }
+        let mut others = Vec::new();
+        for other in input.others {
+            let key = other.key.clone();
+            let other = propose(client, other, &[], &filter).await;
+            let (other, unknown) = other.map_err(|error| format!("placement {key}: {error}"))?;
+            warnings.extend(
+                unknown
+                    .iter()
+                    .map(|text| format!("placement {key}: {text}")),
+            );
+            others.push(other);
+        }
         let live = preview::read(client, proposal).await;
         let live = live.map_err(|error| api_failure("reading the hub", &error))?;
         // Simulating a rollout over a large fleet takes seconds.
-        let mut warnings = made.warnings;
         let simulate = move || {
             let preview = preview::preview(&live, clock::now());
             if let Some(decided) = &preview.decided {
@@ -110,14 +130,18 @@ impl View {
             }
             (preview, warnings, live)
         };
-        let (preview, warnings, live) = clock::spawn_blocking("plan", simulate).await?;
+        let (preview, mut warnings, live) = clock::spawn_blocking("plan", simulate).await?;
         let switch_to_apply = match preview.decided {
             Some(_) => switch::read(client, &live).await?,
             None => Vec::new(),
         };
+        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
+        let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
+        warnings.extend(deletions.warnings);
         Ok(Self {
             preview,
             switch_to_apply,
+            deletions: deletions.objects,
             warnings,
         })
     }
@@ -135,26 +159,48 @@ impl View {
     }
 }
 
+/// The placement as it would be stored, and what was passed over in its manifest.
+async fn propose(
+    client: &Client,
+    wanted: proposal::Wanted,
+    set: &[String],
+    filter: &ApiFilter,
+) -> Result<(Proposal, Vec<String>), Failure> {
+    let existing = existing(client, &wanted.key).await?;
+    let made = proposal::make(wanted, existing.as_ref(), set)?;
+    let proposal = Proposal {
+        placement: made.placement,
+        exists: existing.is_some(),
+        filter: filter.clone(),
+    };
+    Ok((proposal, made.warnings))
+}
+
 pub async fn run(args: Args) -> Result<(), Failure> {
     let kubeconfig = args.connection.files();
     let registry = Registry::new();
     let client = reader(&kubeconfig, &registry).await?;
     let filter = args.placeable.filter()?;
-    let manifest = args.file.as_deref().map(proposal::read_file).transpose()?;
-    let wanted = proposal::named(
-        manifest,
-        args.placement.as_deref(),
-        args.namespace.as_deref(),
-        client.default_namespace(),
-    )?;
-    let mut view = View::read(&client, wanted, &args.set, filter).await?;
+    let manifests = args.file.as_deref().map(proposal::read_file).transpose()?;
+    let manifests = manifests.unwrap_or_default();
+    let which = (args.placement.as_deref(), args.namespace.as_deref());
+    let usual = client.default_namespace();
+    let input = match args.delete {
+        true => Input::deletion(manifests, which, usual)?,
+        false => Input::change(&client, manifests, which, usual).await?,
+    };
+    let mut view = View::read(&client, input, &args.set, filter).await?;
     if !args.manifests {
         view.leave_out_manifests();
     }
     let preview = &view.preview;
     let undecided = preview.decided.is_none() && preview.deleting.is_none();
     let all = args.all || args.output == Output::Wide;
-    let text = text::of(preview, &view.warnings, all) + &view.switch_text();
+    let text = match args.delete {
+        true => text::of_deletion(preview, &view.warnings, &view.deletions),
+        false => text::of(preview, &view.warnings, all) + &view.switch_text(),
+    };
+    let text = text + &deletions::text(&view.deletions, all);
     let report = Report {
         view: &view,
         requests: requests(&registry),

@@ -1,5 +1,7 @@
 //! `windlass plan` says what the hub then does, and does nothing itself.
 
+mod deletions;
+
 use std::path::PathBuf;
 
 use serde_json::Value;
@@ -127,20 +129,25 @@ pub(crate) fn tests() -> Vec<Group> {
             one_that_is_being_deleted after [a_changed_one],
         }
         .build(),
+        deletions::tests(),
     ]
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = Fleet::up("plan", 3);
+    fleet_of("plan", 3)
+}
+
+fn fleet_of(suite: &str, members: usize) -> Fleet {
+    let mut fleet = Fleet::up(suite, members);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
     fleet.start_hub();
-    for member in ["member-1", "member-2", "member-3"] {
-        fleet.join(member);
+    for number in 1..=members {
+        fleet.join(&format!("member-{number}"));
     }
     eventually("every cluster is healthy", || {
         let healthy = "{.items[*].status.agentStatus[*].conditions[?(@.type==\"Healthy\")].status}";
-        fleet.get("hub", "memberclusters", healthy) == "True True True"
+        fleet.get("hub", "memberclusters", healthy) == vec!["True"; members].join(" ")
     });
     fleet
 }

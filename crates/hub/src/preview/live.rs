@@ -188,7 +188,7 @@ async fn renders(client: &Client) -> Result<Renders, ApiError> {
 }
 
 /// All objects, page by page.
-async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
+pub(super) async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
 where
     K: Clone + DeserializeOwned + Debug,
 {
@@ -280,7 +280,7 @@ async fn protected(
 }
 
 /// The resources that the placement selects. The watches for this end afterwards.
-async fn select(
+pub(super) async fn select(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,

@@ -5,6 +5,7 @@
 //! reality only if something changes in the meantime.
 
 mod deleting;
+pub mod deletions;
 mod live;
 pub mod runs;
 pub mod simulate;

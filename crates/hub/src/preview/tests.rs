@@ -1,6 +1,6 @@
 //! Compares the preview with a simulated hub that carries out the plan.
 
-mod hub;
+pub(super) mod hub;
 mod many;
 
 use std::collections::BTreeSet;

@@ -9,7 +9,7 @@ use windlass_api::collections::CollectMap;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::render;
-use windlass_plan::render::Refusal;
+use windlass_plan::render::{Origin, Refusal};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::manifest::Manifest;
@@ -78,7 +78,12 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
     let objects = selection.manifests.iter();
     let objects: Vec<_> = objects.map(|manifest| manifest.object.clone()).collect();
     let hashes = ResourceHashes::of(&objects);
-    let opened = render::open(objects, &[], &live.filter);
+    let origin = |manifest: &Arc<Manifest>| Origin {
+        part: 0,
+        source: manifest.source.clone(),
+    };
+    let origins: Vec<Origin> = selection.manifests.iter().map(origin).collect();
+    let opened = render::open(objects, &origins, &live.filter);
     Content {
         placement: live.picture.key(),
         name: latest.name.clone(),

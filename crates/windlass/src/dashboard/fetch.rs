@@ -213,13 +213,14 @@ pub async fn plan(
             "it has more than {MOST_BRACKETS} brackets; paste only the placement"
         )));
     }
-    let parse = move || files::values_within(&text, LARGEST).and_then(proposal::the_placement);
+    let parse = move || files::values_within(&text, LARGEST).and_then(proposal::placements);
     let parsed = clock::spawn_blocking("dashboard manifest", parse)
         .await
         .map_err(|_| Problem::bug())?;
-    let wanted = proposal::named(Some(parsed.map_err(unusable)?), None, None, &namespace);
-    let wanted = wanted.map_err(|why| unusable(why.to_string()))?;
-    let view = plan::View::read(&client, wanted, &[], filter).await;
+    let manifests = parsed.map_err(unusable)?;
+    let input = plan::input::Input::change(&client, manifests, (None, None), &namespace).await;
+    let input = input.map_err(|why| unusable(why.to_string()))?;
+    let view = plan::View::read(&client, input, &[], filter).await;
     let mut view = view.map_err(|error| Problem::Failed(error.to_string()))?;
     view.leave_out_manifests();
     Ok(view)

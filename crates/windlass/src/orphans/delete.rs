@@ -1,19 +1,26 @@
 //! An orphan's objects are deleted on the cluster, by the rules by which the hub removes what it has placed.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, IsTerminal};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::Api;
+use kube::core::GroupVersionKind;
+use kube::{Api, Client};
+use serde_json::Value;
 use tokio::sync::Notify;
 use windlass_api::scoped::Binding;
 use windlass_api::work::{Origin, RemovalMode};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::Instant;
-use windlass_cluster::{ApiError, Gate, Writer, clock};
+use windlass_cluster::{ApiError, Discovery, Gate, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::deletions::{contents_among, why_released};
 use windlass_member::inventory::id_of;
+use windlass_member::object::as_json;
 use windlass_member::{Member, MemberOptions, Removal};
+use windlass_render::deletion::{Case, Cause, Verdict, decide, is_container};
+use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which, at};
@@ -30,7 +37,10 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.among(&found)?;
-    print_line(&announced(orphan));
+    let reader = members.connect(&orphan.cluster, Use::Read).await?;
+    let objects = read_objects(reader, orphan).await;
+    let objects = objects.map_err(|error| unanswered(&orphan.cluster, &error))?;
+    print_line(&announced(orphan, &objects));
     if !yes && !agreed()? {
         print_line("nothing was changed");
         return Ok(());
@@ -74,18 +84,48 @@ async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The orphan's objects as the cluster has them, by their entries. Annotations may have been added there.
+async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiError> {
+    let discovery = Discovery::new(client.clone());
+    let member = Writer::new(client, FIELD_MANAGER);
+    let mut objects = Objects::new();
+    for id in orphan.entries().iter().map(id_of) {
+        let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        let Some(kind) = discovery.kind(&gvk).await? else {
+            continue;
+        };
+        let live = member.get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
+        let live = live
+            .await?
+            .map(|live| Manifest::of_snapshot(as_json(&live)));
+        objects.extend(live.map(|live| (id, live)));
+    }
+    Ok(objects)
+}
+
+type Objects = BTreeMap<ManifestId, Manifest>;
+
 /// What will happen to each object.
-fn announced(orphan: &Orphan) -> String {
+fn announced(orphan: &Orphan, objects: &Objects) -> String {
+    let placement = orphan.placement.clone();
+    let placement = placement.unwrap_or_else(|| ObjectKey::cluster(""));
     let mut text = format!("On cluster {}:", orphan.cluster);
     for entry in orphan.entries() {
-        text += &match entry.origin {
-            Some(Origin::Adopted) => {
-                format!(
-                    "\n  release  {}: it existed before, and stays",
-                    id_of(entry)
-                )
+        let id = id_of(entry);
+        let live = objects.get(&id);
+        let object = live.map_or(&Value::Null, |live| &live.object);
+        let cause = Some(Cause::PlacementDeleted);
+        let mut case = Case::new((&id, object), &placement, cause, &[]);
+        case.is_adopted = entry.origin == Some(Origin::Adopted);
+        if let Some(container) = live.filter(|_| is_container(&id)) {
+            case.contents = contents_among(container, objects.values());
+        }
+        text += &match decide(&case) {
+            Verdict::Release => format!("\n  release  {id}: {}", why_released(&case)),
+            _ if case.holds_data => {
+                format!("\n  delete   {id}: it holds data, which is deleted, too")
             }
-            Some(Origin::Created) | None => format!("\n  delete   {}", id_of(entry)),
+            _ => format!("\n  delete   {id}"),
         };
     }
     text + &format!("\n  delete   AppliedWork {}", orphan.name)
@@ -144,9 +184,25 @@ async fn remove(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
     use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkStatus};
 
     use super::*;
+
+    fn orphan(entries: Vec<AppliedResourceMeta>) -> Orphan {
+        Orphan {
+            cluster: "east".into(),
+            name: "web-work".into(),
+            placement: None,
+            work: AppliedWork {
+                status: Some(AppliedWorkStatus {
+                    applied_resources: Some(entries),
+                    digest: None,
+                }),
+                ..Default::default()
+            },
+        }
+    }
 
     #[test]
     fn what_was_there_before_stays() {
@@ -161,21 +217,37 @@ mod tests {
             entry("b", Some(Origin::Adopted)),
             entry("c", None),
         ];
-        let orphan = Orphan {
-            cluster: "east".into(),
-            name: "web-work".into(),
-            placement: None,
-            work: AppliedWork {
-                status: Some(AppliedWorkStatus {
-                    applied_resources: Some(entries),
-                    digest: None,
-                }),
-                ..Default::default()
-            },
-        };
         let expected = "On cluster east:\n  delete   ConfigMap a\n  \
                         release  ConfigMap b: it existed before, and stays\n  delete   ConfigMap c\n  \
                         delete   AppliedWork web-work";
-        assert_eq!(announced(&orphan), expected);
+        assert_eq!(announced(&orphan(entries), &Objects::new()), expected);
+    }
+
+    #[test]
+    fn data_is_marked_and_a_kept_object_stays_with_its_namespace() {
+        let claim = |name: &str, keep: &str| {
+            json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+                "metadata": {"name": name, "namespace": "web", "annotations": {labels::KEEP: keep}}})
+        };
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
+        let (mut entries, mut objects) = (Vec::new(), Objects::new());
+        for object in [namespace, claim("a", "false"), claim("b", "true")] {
+            let live = Manifest::of_snapshot(object);
+            let entry = AppliedResourceMeta {
+                kind: Some(live.id.kind.clone()),
+                namespace: live.id.namespace.clone(),
+                name: Some(live.id.name.clone()),
+                ..Default::default()
+            };
+            objects.insert(id_of(&entry), live);
+            entries.push(entry);
+        }
+        let expected = "On cluster east:
+  release  Namespace web: it contains a kept object or the claims of a StatefulSet, and stays
+  delete   PersistentVolumeClaim web/a: it holds data, which is deleted, too
+  release  PersistentVolumeClaim web/b: an annotation keeps it
+  delete   AppliedWork web-work";
+        assert_eq!(announced(&orphan(entries), &objects), expected);
     }
 }

@@ -14,6 +14,9 @@ use windlass_status::defaults::rollout_type;
 
 use crate::cli::Failure;
 
+/// How many placements an input may contain. Each costs requests.
+const MOST: usize = 100;
+
 /// Which placement is meant.
 pub struct Wanted {
     /// Its key.
@@ -30,19 +33,19 @@ pub struct Made {
     pub warnings: Vec<String>,
 }
 
-/// The placement in a file, or in the standard input for `-`.
-pub fn read_file(path: &Path) -> Result<Value, Failure> {
-    let placement = the_placement(files::read(path)?);
-    placement.map_err(|error| format!("{}: {error}", path.display()).into())
+/// The placements in a file, or in the standard input for `-`.
+pub fn read_file(path: &Path) -> Result<Vec<Value>, Failure> {
+    let found = placements(files::read(path)?);
+    found.map_err(|error| format!("{}: {error}", path.display()).into())
 }
 
-/// The one placement among objects.
-pub fn the_placement(objects: Vec<Value>) -> Result<Value, String> {
-    let mut found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
+/// The placements among objects; at least one.
+pub fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
+    let found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
     match found.len() {
-        1 => Ok(found.remove(0)),
         0 => Err("it contains no ClusterResourcePlacement or ResourcePlacement".to_owned()),
-        many => Err(format!("it contains {many} placements; use one at a time")),
+        1..=MOST => Ok(found),
+        many => Err(format!("it contains {many} placements; use at most {MOST}")),
     }
 }
 
@@ -304,19 +307,22 @@ mod tests {
     }
 
     #[test]
-    fn one_placement_among_other_objects() {
+    fn placements_among_other_objects() {
         let text = "kind: ConfigMap\napiVersion: v1\n---\n---\nkind: ClusterResourcePlacement\napiVersion: placement.kubernetes-fleet.io/v1\nmetadata: {name: web}\n";
         assert_eq!(
-            the_placement(files::values(text).unwrap()).unwrap()["metadata"]["name"],
+            placements(files::values(text).unwrap()).unwrap()[0]["metadata"]["name"],
             "web"
         );
         let rows = [
             ("kind: ConfigMap\napiVersion: v1\n", "contains no"),
             ("", "contains no"),
-            (&format!("{text}---\n{text}"), "contains 2 placements"),
+            (
+                &format!("{text}---\n").repeat(MOST + 1),
+                "contains 101 placements",
+            ),
         ];
         for (text, expected) in rows {
-            let error = the_placement(files::values(text).unwrap()).unwrap_err();
+            let error = placements(files::values(text).unwrap()).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -8,10 +8,12 @@ use windlass_hub::preview::{self, HubState};
 use windlass_member::diff::between;
 use windlass_member::preview::{ObjectPreview, Question};
 use windlass_plan::placement::bindings::apply_strategy;
+use windlass_render::deletion::holds_data;
 use windlass_render::differences::{FieldDiffs, WHOLE_OBJECT};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 
+use super::deletions::DATA;
 use crate::cli::Failure;
 use crate::comparison::{Compared, Comparison, Objects};
 use crate::members::Members;
@@ -96,7 +98,13 @@ fn of_object(object: ObjectPreview) -> Option<Effect> {
         }
         (_, None, None) => return None,
         (_, None, Some(_)) => return Some(plain(Action::Create)),
-        (_, Some(_), None) => return Some(plain(Action::Delete)),
+        (_, Some(member), None) => {
+            let mut effect = plain(Action::Delete);
+            effect
+                .message
+                .extend(holds_data(id, member).then_some(DATA));
+            return Some(effect);
+        }
         (_, Some(member), Some(hub)) => (member, hub),
     };
     let fields = between(id, hub, member);

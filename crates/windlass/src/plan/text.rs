@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use windlass_api::placement::ResourceIdentifier;
+use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::{
     Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant,
 };
@@ -18,11 +19,6 @@ const NAMED: usize = 8;
 
 /// All of it.
 pub fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
-    let mut text = String::new();
-    let name = match &preview.namespace {
-        Some(namespace) => format!("{namespace}/{}", preview.name),
-        None => preview.name.clone(),
-    };
     let exists = if preview.deleting.is_some() {
         "is being deleted"
     } else if preview.exists {
@@ -30,17 +26,35 @@ pub fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     } else {
         "would be new"
     };
-    // Writing to a string does not fail.
-    let _ = writeln!(text, "{} {name}: {exists}", preview.kind);
-    for warning in warnings {
-        let _ = writeln!(text, "warning: {}", line(warning));
-    }
+    let mut text = heading(preview, exists, warnings);
     text.extend(preview.scheduled.as_ref().map(ending::condition_line));
     if let Some(deleting) = &preview.deleting {
         text.push_str(&ending::of(deleting));
     }
     if let Some(decided) = &preview.decided {
         text.push_str(&of_decided(decided, all));
+    }
+    text
+}
+
+/// The start of the plan for a deletion that nobody has requested yet.
+pub fn of_deletion(preview: &Preview, warnings: &[String], deletions: &[Deletion]) -> String {
+    let text = heading(preview, "would be deleted", warnings);
+    match deletions.is_empty() && warnings.is_empty() {
+        true => text + "no object is deleted on any cluster\n",
+        false => text,
+    }
+}
+
+fn heading(preview: &Preview, state: &str, warnings: &[String]) -> String {
+    let name = match &preview.namespace {
+        Some(namespace) => format!("{namespace}/{}", preview.name),
+        None => preview.name.clone(),
+    };
+    let mut text = format!("{} {name}: {state}\n", preview.kind);
+    for warning in warnings {
+        // Writing to a string does not fail.
+        let _ = writeln!(text, "warning: {}", line(warning));
     }
     text
 }
@@ -258,7 +272,7 @@ pub fn of_step(step: &[Change]) -> String {
     parts.collect::<Vec<_>>().join("; ")
 }
 
-fn names(names: &[String]) -> String {
+pub fn names(names: &[String]) -> String {
     let shown = names.get(..NAMED).unwrap_or(names).join(", ");
     match names.len().saturating_sub(NAMED) {
         0 => shown,

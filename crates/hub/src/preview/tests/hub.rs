@@ -26,10 +26,10 @@ use windlass_status::digest::Digest;
 
 use super::super::{Change, HubState, Kind, variants};
 
-pub(super) const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+pub(in crate::preview) const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 pub(super) const NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 
-pub(super) fn cluster(name: &str, env: &str) -> Arc<MemberCluster> {
+pub(in crate::preview) fn cluster(name: &str, env: &str) -> Arc<MemberCluster> {
     let healthy = |type_: &str| {
         json!({"type": type_, "status": "True", "reason": "R", "message": "",
             "lastTransitionTime": NOW})
@@ -44,7 +44,7 @@ pub(super) fn cluster(name: &str, env: &str) -> Arc<MemberCluster> {
     Arc::new(serde_json::from_value(cluster).unwrap())
 }
 
-pub(super) fn placement(policy: &Value, budget: &Value, strategy: &str) -> Placement {
+pub(in crate::preview) fn placement(policy: &Value, budget: &Value, strategy: &str) -> Placement {
     let mut spec = json!({"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "web"}],
         "policy": policy, "strategy": {"type": strategy}});
     if strategy == "RollingUpdate" {
@@ -54,7 +54,7 @@ pub(super) fn placement(policy: &Value, budget: &Value, strategy: &str) -> Place
     serde_json::from_value(placement).unwrap()
 }
 
-pub(super) fn selection(version: u8) -> Selection {
+pub(in crate::preview) fn selection(version: u8) -> Selection {
     let object = json!({"apiVersion": "v1", "kind": "Namespace",
         "metadata": {"name": "web", "labels": {"v": version.to_string()}}});
     Selection {
@@ -78,7 +78,7 @@ pub(super) fn bad_patch() -> Value {
 
 /// A hub: its objects, and a plan that is carried out write by write.
 #[derive(Clone, Debug)]
-pub(super) struct Hub {
+pub(in crate::preview) struct Hub {
     pub(super) placement: Placement,
     pub(super) version: u8,
     pub(super) snapshots: BTreeMap<String, Arc<windlass_api::scoped::SnapshotMeta>>,
@@ -92,7 +92,7 @@ pub(super) struct Hub {
 }
 
 impl Hub {
-    pub(super) fn new(placement: Placement, clusters: Vec<Arc<MemberCluster>>) -> Self {
+    pub(in crate::preview) fn new(placement: Placement, clusters: Vec<Arc<MemberCluster>>) -> Self {
         Hub {
             placement,
             version: 0,
@@ -106,7 +106,7 @@ impl Hub {
         }
     }
 
-    pub(super) fn live(&self) -> HubState {
+    pub(in crate::preview) fn live(&self) -> HubState {
         let snapshots: Vec<_> = self.snapshots.values().cloned().collect();
         let chosen = selection(self.version);
         HubState {
@@ -297,7 +297,7 @@ impl Hub {
 
     /// Reconciles until nothing changes. After each reconcile, `arrive` selects which clusters report that they are
     /// ready.
-    pub(super) fn run(
+    pub(in crate::preview) fn run(
         &mut self,
         mut arrive: impl FnMut(Vec<String>) -> Vec<String>,
     ) -> Vec<Vec<Change>> {

@@ -3,14 +3,16 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use windlass_api::Condition;
+use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_hub::preview::{Cluster, Decided, Fate};
+use windlass_plan::identifier::id_of;
 
 use super::parts::{cluster_link, code, long, or_dash, table, version};
 use super::{Content, problem};
 use crate::dashboard::model::notice::Problem;
 use crate::dashboard::model::{Badge, Tone};
 use crate::dashboard::route::Route;
-use crate::plan::{View, ending, text};
+use crate::plan::{View, deletions, ending, text};
 
 pub fn page(
     route: &Route,
@@ -29,7 +31,7 @@ pub fn page(
             }
             p.actions {
                 button.primary #preview { "Preview" }
-                span.muted { "This changes nothing. It uses the resources that are on the hub, and ignores other objects in the manifest." }
+                span.muted { "This changes nothing. It uses the resources that are on the hub, and ignores objects in the manifest that are not placements." }
             }
         }
         @match result {
@@ -53,9 +55,39 @@ fn plan(view: &View) -> Markup {
         h2 { (preview.kind) " " (preview.name) " " span.tag { @if preview.exists { "exists" } @else { "would be new" } } }
         @for warning in &view.warnings { p.notice { (long(warning)) } }
         @if let Some(scheduled) = &preview.scheduled { p { (condition(scheduled)) } }
+        @if !view.deletions.is_empty() { (deleted(&view.deletions)) }
         @if let Some(deleting) = &preview.deleting { (code(ending::of(deleting))) }
         @if let Some(found) = &preview.decided { (decided(found)) }
         @if !switches.is_empty() { (code(switches.trim())) }
+    }
+}
+
+fn deleted(all: &[Deletion]) -> Markup {
+    let loses_data = all.iter().any(|one| one.effect.loses_data());
+    html! {
+        h3 { "Deletions" }
+        p.notice.warning[loses_data] { (deletions::summary(all)) }
+        (table("Deletions", &["Object", "Action", "Data", "Clusters", "Reason"], &html! {
+            @for one in all { (deletion(one)) }
+        }))
+    }
+}
+
+fn deletion(deletion: &Deletion) -> Markup {
+    let effect = &deletion.effect;
+    let tone = match effect.action {
+        Action::Delete | Action::Recreate => Tone::Bad,
+        Action::Hold => Tone::Waiting,
+        _ => Tone::Good,
+    };
+    html! {
+        tr {
+            th scope="row" { (long(&id_of(&deletion.id).to_string())) }
+            td { (Badge(tone, effect.action.as_str())) }
+            td { (or_dash(effect.holds_data.then_some(deletions::DATA))) }
+            td { (text::names(&deletion.clusters)) }
+            td { (long(&effect.message)) }
+        }
     }
 }
 

@@ -1,0 +1,304 @@
+//! The objects that a change would delete or recreate on clusters, and those that stay although the placement drops
+//! them.
+//!
+//! [`read`] asks the hub, and no cluster. `dropped` compares what the bindings have delivered with the end of the
+//! rollout. The verdicts come from [`decide`], as in the hub.
+
+mod dropped;
+mod read;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::placement::ResourceIdentifier;
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, labels};
+use windlass_plan::identifier::identifier_of;
+use windlass_plan::placement::protection::is_protected;
+use windlass_render::deletion::{
+    Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
+    is_kept,
+};
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use self::dropped::{Dropped, Loss};
+pub use self::read::read;
+
+/// The effect of a change on existing objects.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Deletions {
+    /// The objects, sorted by action. Those that hold data come first.
+    pub objects: Vec<Deletion>,
+    /// Why the list may be wrong.
+    pub warnings: Vec<String>,
+}
+
+/// What happens to an object on some clusters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Deletion {
+    /// The object.
+    #[serde(flatten)]
+    pub id: ResourceIdentifier,
+    /// What happens to it.
+    #[serde(flatten)]
+    pub effect: Effect,
+    /// The clusters, by name.
+    pub clusters: Vec<String>,
+}
+
+/// What happens to an object.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Effect {
+    /// The result.
+    pub action: Action,
+    /// Why the placement drops or replaces it, for programs.
+    pub cause: &'static str,
+    /// Whether its deletion may delete data.
+    pub holds_data: bool,
+    /// The placement that takes it over.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub handed_over_to: Option<String>,
+    /// The cause and the reason for the action, for people.
+    pub message: String,
+}
+
+/// The result for an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Action {
+    /// It is deleted.
+    Delete,
+    /// It is deleted and created again, if the cluster can't update it.
+    Recreate,
+    /// It stays with the placement for now.
+    Hold,
+    /// It stays, and belongs to another placement.
+    HandOver,
+    /// It stays, and belongs to no placement.
+    Keep,
+}
+
+impl Action {
+    /// The word for people.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Delete => "delete",
+            Self::Recreate => "recreate",
+            Self::Hold => "hold",
+            Self::HandOver => "hand over",
+            Self::Keep => "keep",
+        }
+    }
+}
+
+impl Effect {
+    /// Whether data is deleted.
+    #[must_use]
+    pub fn loses_data(&self) -> bool {
+        self.holds_data && self.action == Action::Delete
+    }
+}
+
+/// The objects that a cluster gets from a placement.
+type Manifests = Arc<[Arc<Manifest>]>;
+
+/// Another placement, and what it wants on each cluster.
+struct Other {
+    key: ObjectKey,
+    wanted: BTreeMap<String, Manifests>,
+}
+
+/// An object in any version of its kind.
+type Identity<'a> = (&'a str, &'a str, Option<&'a str>, &'a str);
+
+fn identity(id: &ManifestId) -> Identity<'_> {
+    (&id.group, &id.kind, id.namespace.as_deref(), &id.name)
+}
+
+/// Decides about each dropped object. Clusters with the same result share an entry.
+fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Deletion> {
+    let key = ObjectKey::of(placement);
+    let mut clusters: BTreeMap<(&ManifestId, Effect), BTreeSet<&String>> = BTreeMap::new();
+    for loss in losses {
+        let theirs = others
+            .iter()
+            .filter_map(|other| Some((&other.key, other.wanted.get(&loss.cluster)?)));
+        let all: Vec<_> = theirs.chain([(&key, &loss.remaining)]).collect();
+        let wants = wants_by_object(&all);
+        for dropped in &loss.dropped {
+            let Manifest { id, object, .. } = &*dropped.manifest;
+            let wants = wants.get(&identity(id)).map_or(&[][..], Vec::as_slice);
+            let mut case = Case::new((id, object), &key, Some(dropped.cause), wants);
+            case.protection = protection(placement);
+            if is_container(id) {
+                case.contents = contents(&dropped.manifest, loss, &all);
+            }
+            let entry = clusters.entry((id, effect(dropped, &case)));
+            entry.or_default().insert(&loss.cluster);
+        }
+    }
+    let entries = clusters.into_iter().map(|((id, effect), on)| Deletion {
+        id: identifier_of(id),
+        effect,
+        clusters: on.into_iter().cloned().collect(),
+    });
+    let mut all: Vec<Deletion> = entries.collect();
+    all.stable_sort_by_key(|deletion| (deletion.effect.action, !deletion.effect.holds_data));
+    all
+}
+
+fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity<'a>, Vec<Want>> {
+    let mut wants: BTreeMap<_, Vec<Want>> = BTreeMap::new();
+    for (placement, manifests) in all {
+        for manifest in manifests.iter() {
+            let of_object = wants.entry(identity(&manifest.id)).or_default();
+            of_object.push(Want::Wanted((*placement).clone()));
+        }
+    }
+    wants
+}
+
+fn protection(placement: &Placement) -> Protection {
+    let value = placement.annotations().get(labels::DELETION_PROTECTION);
+    if value.is_some_and(|value| value == "all") {
+        Protection::All
+    } else if is_protected(placement) {
+        Protection::On
+    } else {
+        Protection::Off
+    }
+}
+
+/// What the hub knows to be in a Namespace or CustomResourceDefinition.
+fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests)]) -> Contents {
+    let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
+    match contents_among(container, dropped) {
+        Contents::Nothing if !allows_cascade(container) => {
+            let mut wanted = wanted.iter().flat_map(|(_, manifests)| manifests.iter());
+            let inside = wanted.find(|manifest| contains(container, &manifest.id));
+            inside.map_or(Contents::Nothing, |manifest| {
+                Contents::Foreign(manifest.id.to_string())
+            })
+        }
+        known => known,
+    }
+}
+
+/// Whether any of the objects that a placement drops leaves something behind in a Namespace or
+/// CustomResourceDefinition.
+pub fn contents_among<'a>(
+    container: &Manifest,
+    mut dropped: impl Iterator<Item = &'a Manifest>,
+) -> Contents {
+    let stays = |inner: &Manifest| {
+        contains(container, &inner.id) && (is_kept(&inner.object) || leaves_claims(inner))
+    };
+    match !allows_cascade(container) && dropped.any(stays) {
+        true => Contents::Staying,
+        false => Contents::Nothing,
+    }
+}
+
+fn allows_cascade(container: &Manifest) -> bool {
+    container.object["metadata"]["annotations"][labels::ALLOW_CASCADE] == "true"
+}
+
+fn contains(container: &Manifest, id: &ManifestId) -> bool {
+    let spec = &container.object["spec"];
+    match container.id.kind.as_str() {
+        "Namespace" => id.namespace.as_ref() == Some(&container.id.name),
+        _ => spec["group"] == id.group && spec["names"]["kind"] == id.kind,
+    }
+}
+
+/// Whether an object is a StatefulSet whose claims outlive it.
+fn leaves_claims(manifest: &Manifest) -> bool {
+    let Manifest { id, object, .. } = manifest;
+    let templates = object.pointer("/spec/volumeClaimTemplates/0");
+    (id.group.as_str(), id.kind.as_str()) == ("apps", "StatefulSet")
+        && templates.is_some_and(Value::is_object)
+        && !holds_data(id, object)
+}
+
+fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
+    let verdict = decide(case);
+    let (action, detail) = match (&verdict, &dropped.waits) {
+        (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
+        (Verdict::Delete(_), Some(waits)) => (Action::Hold, Some(format!("waiting for {waits}"))),
+        (Verdict::HandOver(heir), _) => {
+            (Action::HandOver, Some(format!("placement {heir} wants it")))
+        }
+        (Verdict::Release, _) => (Action::Keep, Some(why_released(case).to_owned())),
+        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, case.id))),
+        _ => (Action::Delete, None),
+    };
+    let (cause, why) = words(dropped.cause);
+    Effect {
+        action,
+        cause,
+        holds_data: case.holds_data,
+        handed_over_to: match verdict {
+            Verdict::HandOver(heir) => Some(heir.to_string()),
+            _ => None,
+        },
+        message: match detail {
+            Some(detail) => format!("{why}; {detail}"),
+            None => why,
+        },
+    }
+}
+
+/// A cause for programs, and for people.
+fn words(cause: Cause) -> (&'static str, String) {
+    let name = match cause {
+        Cause::Replaced => {
+            // Only the cluster knows all immutable fields.
+            let why = "it was created anew on the hub, and an immutable field may differ";
+            return ("replaced", why.to_owned());
+        }
+        Cause::Override => "override",
+        Cause::PlacementDeleted => "placementDeleted",
+        Cause::Deselected => "deselected",
+        Cause::Evicted => "evicted",
+        Cause::Purged => "purged",
+        _ => "removed",
+    };
+    (name, cause.to_string())
+}
+
+/// Why [`decide`] releases an object.
+#[must_use]
+pub fn why_released(case: &Case<'_>) -> &'static str {
+    if case.is_adopted {
+        "it existed before, and stays"
+    } else if case.is_kept {
+        "an annotation keeps it"
+    } else if case.contents == Contents::Staying {
+        "it contains a kept object or the claims of a StatefulSet, and stays"
+    } else {
+        "the hub needs it"
+    }
+}
+
+fn why_held(hold: &Hold, id: &ManifestId) -> String {
+    match hold {
+        // A placement wants an object that it drops only if protection keeps that in the selection.
+        Hold::Protected | Hold::Wanted => "the placement is protected".to_owned(),
+        Hold::Immutable => "the hub reports such a conflict, and deletes nothing".to_owned(),
+        Hold::Contents(what) => format!("it contains {what}, which is still placed"),
+        other => other.explain(id),
+    }
+}

@@ -1,0 +1,330 @@
+//! What each cluster has because of a placement, and no longer gets from it at the end of the rollout. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use serde_json::{Value, json};
+use windlass_api::collections::CollectMap;
+use windlass_api::labels;
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::LeftoverResourcePlacement;
+use windlass_api::scoped::Binding;
+use windlass_api::work::RemovalMode;
+use windlass_plan::binding_status::kept::has_other_placement;
+use windlass_plan::content::Content;
+use windlass_plan::identifier::id_of;
+use windlass_plan::overrides::permission::{self, Effect};
+use windlass_plan::placement::bindings::apply_strategy;
+use windlass_plan::placement::plan;
+use windlass_plan::removal::{self, Fate};
+use windlass_plan::render;
+use windlass_render::deletion::Cause;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::defaults::EffectiveApply;
+
+use super::super::simulate::holds;
+use super::super::{HubState, Rendered, deleting, variants};
+use super::{Identity, Manifests, identity};
+
+/// What the hub's state does not contain.
+#[derive(Default)]
+pub(super) struct Earlier {
+    /// The snapshots that clusters have, by name. The latest one may be missing if it equals the selection.
+    pub contents: BTreeMap<String, Content>,
+    /// The objects that the selectors find, if protection adds others to the selection.
+    pub found: Option<Manifests>,
+}
+
+/// The change on one cluster.
+pub(super) struct Loss {
+    pub cluster: String,
+    pub dropped: Vec<Dropped>,
+    /// What the placement still wants there.
+    pub remaining: Manifests,
+}
+
+/// An object that a placement drops or replaces on a cluster.
+pub(super) struct Dropped {
+    /// The object as the cluster has it.
+    pub manifest: Arc<Manifest>,
+    pub cause: Cause,
+    /// What its deletion waits for, if the hub has already tried it.
+    pub waits: Option<String>,
+}
+
+/// The losses, and the clusters whose version is unknown.
+pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet<String>) {
+    let next = Next::of(live);
+    let members: BTreeMap<String, &MemberCluster> = live
+        .picture
+        .clusters
+        .iter()
+        .map(|member| (member.name_any(), &**member))
+        .collect_map();
+    let (mut losses, mut unknown) = (Vec::new(), BTreeSet::new());
+    for binding in live.picture.bindings.iter().filter(|b| has_delivered(b)) {
+        let cluster = &binding.spec.target_cluster;
+        let Some(member) = members.get(cluster) else {
+            continue;
+        };
+        let Some(change) = change(live, next.as_ref(), member, binding) else {
+            continue;
+        };
+        let stored = |name: &String| {
+            let latest = next.as_ref().map(|next| &next.content);
+            let latest = latest.filter(|content| content.name == *name);
+            earlier.contents.get(name).or(latest)
+        };
+        if stored(&binding.spec.resource_snapshot_name).is_none() {
+            unknown.insert(cluster.clone());
+        }
+        let versions = snapshots_on_cluster(binding).filter_map(stored);
+        let had: Vec<_> = versions
+            .map(|content| (content, delivered(live, member, binding, content)))
+            .collect();
+        let loss = loss(binding, &had, change, earlier);
+        losses.extend((!loss.dropped.is_empty()).then_some(loss));
+    }
+    (losses, unknown)
+}
+
+/// Whether the binding's cluster has objects that the hub would delete with it.
+pub(super) fn has_delivered(binding: &Binding) -> bool {
+    holds(binding)
+        && !has_other_placement(binding)
+        && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
+}
+
+/// The snapshot that a binding asks for, and the earlier one that its cluster may still have.
+pub(super) fn snapshots_on_cluster(binding: &Binding) -> impl Iterator<Item = &String> {
+    let wanted = &binding.spec.resource_snapshot_name;
+    let status = binding.status.as_ref();
+    let observed = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
+    let observed = observed.filter(|name| !name.is_empty() && *name != wanted);
+    [wanted].into_iter().chain(observed)
+}
+
+/// Whether the placement only reports differences.
+pub(super) fn reports_diff(live: &HubState) -> bool {
+    EffectiveApply::of(Some(&apply_strategy(live.picture.strategy()))).reports_diff()
+}
+
+/// The end of the rollout.
+pub(super) struct Next {
+    content: Content,
+    /// What each selected cluster gets.
+    pub targets: BTreeMap<String, Rendered>,
+}
+
+impl Next {
+    /// None if the selection is unknown, or the placement is being deleted.
+    pub fn of(live: &HubState) -> Option<Self> {
+        let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
+        let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
+        let plan = plan::rollout(&live.picture);
+        let content = variants::content(live, &plan.latest, selection);
+        let targets = variants::by_cluster(live, &plan.schedule, &content)
+            .map(|(cluster, rendered)| (cluster.clone(), rendered))
+            .collect_map();
+        Some(Self { content, targets })
+    }
+}
+
+/// What happens to a placement on a cluster.
+#[derive(Clone, Copy)]
+enum Change<'a> {
+    /// It is removed.
+    Removal(Cause),
+    /// The cluster gets these manifests of that content.
+    Update(&'a Content, &'a Manifests),
+}
+
+/// None if the objects stay as they are.
+fn change<'a>(
+    live: &HubState,
+    next: Option<&'a Next>,
+    member: &MemberCluster,
+    binding: &Binding,
+) -> Option<Change<'a>> {
+    let placement = &*live.picture.placement;
+    let fate = removal::fate(member, Some(placement), binding);
+    if member.metadata.deletion_timestamp.is_some() {
+        let is_purged = fate == Fate::Removed(RemovalMode::Purge);
+        return is_purged.then_some(Change::Removal(Cause::Purged));
+    }
+    if placement.metadata.deletion_timestamp.is_some() {
+        let deletes = !deleting::abandons(placement);
+        return deletes.then_some(Change::Removal(Cause::PlacementDeleted));
+    }
+    let target =
+        next.and_then(|next| Some((next, next.targets.get(&binding.spec.target_cluster)?)));
+    if let Some((next, target)) = target {
+        let manifests = target.as_ref().ok().filter(|_| !reports_diff(live))?;
+        return Some(Change::Update(&next.content, manifests));
+    }
+    let is_removed = match binding.metadata.deletion_timestamp {
+        Some(_) => matches!(fate, Fate::Removed(_)),
+        None => next.is_some(),
+    };
+    let cause = match binding.annotations().contains_key(labels::EVICTED) {
+        true => Cause::Evicted,
+        false => Cause::Deselected,
+    };
+    is_removed.then_some(Change::Removal(cause))
+}
+
+/// What a binding has delivered of a content. The hub has no record of a cluster's earlier labels. So if they have
+/// changed the effect of the overrides, every object counts: a list that is too long does less harm.
+fn delivered(
+    live: &HubState,
+    member: &MemberCluster,
+    binding: &Binding,
+    content: &Content,
+) -> Manifests {
+    let (spec, overrides) = (&binding.spec, &live.picture.overrides);
+    let effect = overrides.effect(spec).unwrap_or(Effect::Nothing);
+    let is_same = permission::granted(binding).is_none_or(|granted| granted == effect);
+    let rendered = is_same.then(|| {
+        let (versions, confinement) = (overrides.versions(spec), live.filter.confinement());
+        let cluster = &spec.target_cluster;
+        render::manifests(content, &versions, cluster, member.labels(), confinement)
+    });
+    let rendered = rendered.and_then(Result::ok);
+    rendered.unwrap_or_else(|| Arc::clone(&content.manifests))
+}
+
+fn loss(
+    binding: &Binding,
+    had: &[(&Content, Manifests)],
+    change: Change<'_>,
+    earlier: &Earlier,
+) -> Loss {
+    let remaining = match change {
+        Change::Removal(_) => Manifests::default(),
+        Change::Update(_, manifests) => Arc::clone(manifests),
+    };
+    let judge = Judge::of(change, earlier);
+    let mut dropped: BTreeMap<ManifestId, Dropped> = BTreeMap::new();
+    let mut add = |manifest: &Arc<Manifest>, cause, waits| {
+        let entry = dropped.entry(manifest.id.any_version());
+        entry.or_insert_with(|| Dropped {
+            manifest: Arc::clone(manifest),
+            cause,
+            waits,
+        });
+    };
+    for (content, manifests) in had {
+        let stored = by_identity(&content.manifests);
+        for manifest in manifests.iter().filter(|m| m.problem.is_none()) {
+            let cause = judge.cause(&manifest.id).or_else(|| {
+                let stored = stored.get(&identity(&manifest.id))?;
+                judge.replaces(stored, manifest).then_some(Cause::Replaced)
+            });
+            if let Some(cause) = cause {
+                add(manifest, cause, None);
+            }
+        }
+    }
+    let status = binding.status.iter();
+    for leftover in status.flat_map(|status| status.leftover_placements.iter().flatten()) {
+        let manifest = manifest_of(leftover);
+        if let Some(cause) = judge.cause(&manifest.id) {
+            let waits = cause.is_pruning().then(|| leftover.message.clone());
+            add(&manifest, cause, waits);
+        }
+    }
+    Loss {
+        cluster: binding.spec.target_cluster.clone(),
+        dropped: dropped.into_values().collect(),
+        remaining,
+    }
+}
+
+/// A status names an object, but does not contain it.
+fn manifest_of(leftover: &LeftoverResourcePlacement) -> Arc<Manifest> {
+    let id = id_of(&leftover.identifier);
+    let object = json!({"apiVersion": id.api_version(), "kind": id.kind,
+        "metadata": {"name": id.name, "namespace": id.namespace}});
+    Arc::new(Manifest::of_snapshot(object))
+}
+
+type ByIdentity<'a> = BTreeMap<Identity<'a>, &'a Manifest>;
+
+fn by_identity(manifests: &[Arc<Manifest>]) -> ByIdentity<'_> {
+    let all = manifests.iter();
+    all.map(|manifest| (identity(&manifest.id), &**manifest))
+        .collect_map()
+}
+
+/// Finds the causes on one cluster.
+#[derive(Default)]
+struct Judge<'a> {
+    /// The cause for all objects.
+    removal: Option<Cause>,
+    /// See [`Earlier::found`].
+    found: Option<ByIdentity<'a>>,
+    /// The next version before overrides.
+    selected: ByIdentity<'a>,
+    /// The next version after overrides.
+    target: ByIdentity<'a>,
+}
+
+impl<'a> Judge<'a> {
+    fn of(change: Change<'a>, earlier: &'a Earlier) -> Self {
+        match change {
+            Change::Removal(cause) => Self {
+                removal: Some(cause),
+                ..Self::default()
+            },
+            Change::Update(content, target) => Self {
+                removal: None,
+                found: earlier.found.as_deref().map(by_identity),
+                selected: by_identity(&content.manifests),
+                target: by_identity(target),
+            },
+        }
+    }
+
+    /// Why the placement drops an object, if it does.
+    fn cause(&self, id: &ManifestId) -> Option<Cause> {
+        let id = identity(id);
+        let found = self.found.as_ref().unwrap_or(&self.selected);
+        if self.removal.is_some() {
+            self.removal
+        } else if !found.contains_key(&id) {
+            Some(Cause::Removed)
+        } else {
+            (!self.target.contains_key(&id)).then_some(Cause::Override)
+        }
+    }
+
+    /// Whether the hub's object was created anew with other content, which the cluster may refuse as an update.
+    /// `stored` is the earlier version before overrides, and `had` the same after them.
+    fn replaces(&self, stored: &Manifest, had: &Manifest) -> bool {
+        let id = identity(&stored.id);
+        let (Some(selected), Some(target)) = (self.selected.get(&id), self.target.get(&id)) else {
+            return false;
+        };
+        let sources = stored.source.as_ref().zip(selected.source.as_ref());
+        sources.is_some_and(|(old, new)| old.uid != new.uid)
+            && stored.digest != selected.digest
+            && may_be_immutable(&had.id, &had.object, &target.object)
+    }
+}
+
+/// Whether two versions may differ in an immutable field. Outside of metadata, any field of an unlisted kind may be one.
+fn may_be_immutable(id: &ManifestId, old: &Value, new: &Value) -> bool {
+    let differs = |field: &str| old[field] != new[field];
+    match (id.group.as_str(), id.kind.as_str()) {
+        ("", "ConfigMap" | "Secret") if old["immutable"] != true => differs("type"),
+        ("apps", "Deployment" | "DaemonSet" | "ReplicaSet") => {
+            old["spec"]["selector"] != new["spec"]["selector"]
+        }
+        _ => {
+            let objects = [old, new].into_iter().filter_map(Value::as_object);
+            let mut fields = objects.flat_map(serde_json::Map::keys);
+            fields.any(|field| field != "metadata" && differs(field))
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! Reads the versions that clusters have, and what other placements want there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::join_all;
+use kube::{Api, Client, ResourceExt};
+use windlass_api::collections::CollectMap;
+use windlass_api::placement::ResourceSelectorTerm;
+use windlass_api::scoped::{Placement, Scope, Snapshot};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::content::{Content, hashes_of, sources_of};
+use windlass_plan::render::{self, Origin};
+use windlass_plan::snapshots::Group;
+use windlass_render::manifest::ManifestId;
+
+use super::super::HubState;
+use super::super::live::{self, Proposal};
+use super::dropped::{
+    Earlier, Loss, Next, has_delivered, losses, reports_diff, snapshots_on_cluster,
+};
+use super::{Deletions, Manifests, Other, verdicts};
+use crate::caches::scoped::api_in;
+
+/// Other placements that are read at the same time.
+const AT_ONCE: usize = 8;
+/// How many names a warning lists.
+const NAMED: usize = 5;
+
+/// Finds out what the change deletes. `proposed` are other placements that would be applied with it. They replace the
+/// existing ones of the same names. If the placement drops nothing, this reads no other placement.
+///
+/// # Errors
+/// The hub did not answer. What the user may not read causes a warning.
+pub async fn read(
+    client: &Client,
+    live: Arc<HubState>,
+    proposed: Vec<Proposal>,
+) -> Result<Deletions, ApiError> {
+    let earlier = earlier(client, &live).await?;
+    let state = Arc::clone(&live);
+    let (losses, unknown) = compute(move || losses(&state, &earlier)).await?;
+    let mut warnings = Vec::new();
+    if !unknown.is_empty() {
+        warnings.push(format!(
+            "can't read the snapshot that runs on {}, so objects may be deleted there that this preview does not list",
+            named(&unknown)
+        ));
+    }
+    let (others, unread) = match losses.is_empty() {
+        true => Default::default(),
+        false => others(client, &live, proposed, &losses).await?,
+    };
+    if !unread.is_empty() {
+        warnings.push(format!(
+            "can't find out what other placements want ({}), so this preview may list objects as deleted that stay",
+            named(&unread)
+        ));
+    }
+    let objects = compute(move || verdicts(&live.picture.placement, &losses, &others)).await?;
+    Ok(Deletions { objects, warnings })
+}
+
+/// Rendering for a large fleet takes seconds.
+async fn compute<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, ApiError> {
+    let result = clock::spawn_blocking("deletions", work).await;
+    result.map_err(|error| ApiError::transient(error.to_string()))
+}
+
+fn named(names: &BTreeSet<impl Display>) -> String {
+    let shown: Vec<String> = names.iter().take(NAMED).map(ToString::to_string).collect();
+    match names.len() - shown.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
+/// None if the user may not read it, or if it does not exist.
+fn permitted<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match answer {
+        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> {
+    let picture = &live.picture;
+    let bindings = picture.bindings.iter().filter(|b| has_delivered(b));
+    let names: BTreeSet<&String> = bindings.flat_map(|b| snapshots_on_cluster(b)).collect();
+    let unchanged = picture.groups.newest();
+    let unchanged = unchanged
+        .filter(|latest| live.selection.is_ok() && latest.hash == picture.hash.to_string());
+    let mut contents = BTreeMap::new();
+    for name in names {
+        let is_selection = unchanged.as_ref().is_some_and(|known| known.name == *name);
+        let group = picture.groups.by_name(name);
+        if let Some(group) = group.filter(|(_, group)| group.is_complete() && !is_selection) {
+            let content = permitted(content(client, live, group).await)?;
+            contents.extend(content.map(|content| (name.clone(), content)));
+        }
+    }
+    let found = match picture.kept {
+        Some(_) => Some(found(client, live).await?),
+        None => None,
+    };
+    Ok(Earlier { contents, found })
+}
+
+async fn content(
+    client: &Client,
+    live: &HubState,
+    (index, group): (u64, &Group),
+) -> Result<Content, ApiError> {
+    let key = live.picture.key();
+    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
+    let (mut objects, mut origins) = (Vec::new(), Vec::new());
+    let names: Vec<String> = group.objects().map(|part| part.name_any()).collect();
+    for (part, name) in names.iter().enumerate() {
+        let snapshot = api.get(name).await.map_err(ApiError::from_kube)?;
+        let sources = sources_of(&snapshot).into_iter();
+        origins.extend(sources.map(|source| Origin { part, source }));
+        let selected = snapshot.spec.selected_resources.into_iter();
+        objects.extend(selected.map(|raw| raw.0));
+    }
+    let hashes = hashes_of(&objects);
+    Ok(render::open(objects, &origins, &live.filter).into_content(key, (index, group), hashes))
+}
+
+/// The objects that the selectors find, without those that protection keeps.
+async fn found(client: &Client, live: &HubState) -> Result<Manifests, ApiError> {
+    let (picture, filter) = (&live.picture, live.filter.clone());
+    let key = picture.key();
+    let found = live::select(client, &key, &picture.placement, filter, &picture.groups).await;
+    let found = found.map_err(|error| ApiError::transient(error.to_string()))?;
+    let objects = found.manifests.iter().map(|m| m.object.clone()).collect();
+    Ok(render::open(objects, &[], &live.filter).manifests)
+}
+
+/// The placements that may want a dropped object, and those that can't be read.
+async fn others(
+    client: &Client,
+    live: &HubState,
+    proposed: Vec<Proposal>,
+    losses: &[Loss],
+) -> Result<(Vec<Other>, BTreeSet<String>), ApiError> {
+    let mut unread = BTreeSet::new();
+    let mut all = existing(client, live, &mut unread).await?;
+    all.extend(
+        proposed
+            .into_iter()
+            .map(|p| (ObjectKey::of(&p.placement), p)),
+    );
+    all.remove(&live.picture.key());
+    let dropped = losses.iter().flat_map(|loss| &loss.dropped);
+    let ids: BTreeSet<&ManifestId> = dropped.map(|dropped| &dropped.manifest.id).collect();
+    all.retain(|_, other| ids.iter().any(|id| may_concern(&other.placement, id)));
+    let mut others = Vec::new();
+    while !all.is_empty() {
+        let batch = std::iter::from_fn(|| all.pop_first()).take(AT_ONCE);
+        let (keys, reads): (Vec<_>, Vec<_>) = batch
+            .map(|(key, proposal)| (key, wanted(client, proposal).boxed()))
+            .unzip();
+        for (key, wanted) in keys.into_iter().zip(join_all(reads).await) {
+            match wanted? {
+                Some(wanted) => others.push(Other { key, wanted }),
+                None => drop(unread.insert(key.to_string())),
+            }
+        }
+    }
+    Ok((others, unread))
+}
+
+/// The placements of both scopes. A user who may not list all ResourcePlacements gets those beside the own one.
+async fn existing(
+    client: &Client,
+    live: &HubState,
+    unread: &mut BTreeSet<String>,
+) -> Result<BTreeMap<ObjectKey, Proposal>, ApiError> {
+    let namespace = live.picture.key().namespace;
+    let mut all: Vec<Arc<Placement>> = Vec::new();
+    for scope in Scope::BOTH {
+        let api = Api::all_with(client.clone(), &scope);
+        let mut listed = permitted(live::list(&api, None).await)?;
+        if listed.is_none() && scope == Scope::Namespaced && !namespace.is_empty() {
+            listed = permitted(live::list(&api_in(client.clone(), &namespace), None).await)?;
+        }
+        match (listed, scope) {
+            (Some(listed), _) => all.extend(listed),
+            (None, Scope::Cluster) => drop(unread.insert("ClusterResourcePlacements".to_owned())),
+            (None, Scope::Namespaced) => drop(unread.insert("ResourcePlacements".to_owned())),
+        }
+    }
+    let proposal = |placement: Arc<Placement>| {
+        let proposal = Proposal {
+            placement: Arc::unwrap_or_clone(placement),
+            exists: true,
+            filter: live.filter.clone(),
+        };
+        (ObjectKey::of(&proposal.placement), proposal)
+    };
+    Ok(all.into_iter().map(proposal).collect_map())
+}
+
+/// What a placement wants on each cluster; none if that is unknown.
+async fn wanted(
+    client: &Client,
+    proposal: Proposal,
+) -> Result<Option<BTreeMap<String, Manifests>>, ApiError> {
+    let Some(state) = permitted(live::read(client, proposal).await)? else {
+        return Ok(None);
+    };
+    if reports_diff(&state) {
+        return Ok(Some(BTreeMap::new()));
+    }
+    compute(move || {
+        let targets = Next::of(&state)?.targets.into_iter();
+        let rendered = targets.filter_map(|(cluster, target)| Some((cluster, target.ok()?)));
+        Some(rendered.collect_map())
+    })
+    .await
+}
+
+/// Whether a placement may want an object, or something in it. This saves reading the selections of all placements.
+pub(super) fn may_concern(placement: &Placement, id: &ManifestId) -> bool {
+    let namespace = match id.kind.as_str() {
+        "Namespace" => Some(&id.name),
+        _ => id.namespace.as_ref(),
+    };
+    let has_instances = id.kind == "CustomResourceDefinition";
+    let may_match = |term: &ResourceSelectorTerm| {
+        let name = term.name.as_ref().filter(|name| !name.is_empty());
+        match term.kind.as_str() {
+            _ if term.group == PLACEMENT_GROUP => true,
+            "Namespace" => namespace.is_some() && (name.is_none() || name == namespace),
+            kind => kind == id.kind && name.is_none_or(|name| *name == id.name),
+        }
+    };
+    let selects = match &placement.metadata.namespace {
+        Some(own) if !own.is_empty() => namespace == Some(own),
+        _ => placement.spec.resource_selectors.iter().any(may_match),
+    };
+    placement.metadata.deletion_timestamp.is_none() && (selects || has_instances)
+}

@@ -1,0 +1,351 @@
+use serde_json::json;
+use windlass_api::Time;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::CollectMap;
+use windlass_api::scoped::Binding;
+use windlass_plan::content::Content;
+use windlass_plan::overrides::permission;
+use windlass_plan::overrides::resolved::Resolved;
+use windlass_plan::overrides::version::Version;
+use windlass_plan::snapshots::LatestSnapshot;
+use windlass_render::manifest::Source;
+
+use super::super::tests::hub::{Hub, NOW, cluster, placement, selection};
+use super::super::{HubState, variants};
+use super::dropped::{Earlier, losses};
+use super::read::may_concern;
+use super::*;
+
+fn object(kind: &str, name: &str) -> Value {
+    let version = match kind {
+        "StatefulSet" | "Deployment" => "apps/v1",
+        _ => "v1",
+    };
+    let namespace = (kind != "Namespace").then_some("web");
+    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": namespace}})
+}
+
+fn with(mut object: Value, field: &str, value: Value) -> Value {
+    object[field] = value;
+    object
+}
+
+fn namespace() -> Value {
+    object("Namespace", "web")
+}
+
+fn claim() -> Value {
+    object("PersistentVolumeClaim", "data")
+}
+
+fn config() -> Value {
+    object("ConfigMap", "c")
+}
+
+fn manifests(objects: &[Value], uid: &str) -> Vec<Arc<Manifest>> {
+    let of = |object: &Value| Manifest::of_snapshot(object.clone());
+    let all = objects.iter().map(of);
+    all.map(|manifest| Arc::new(manifest.made_from(Some(Source::new(uid, None)))))
+        .collect()
+}
+
+/// A placement that has delivered objects to the clusters a (prod) and b (dev).
+struct Scene {
+    live: HubState,
+    earlier: Earlier,
+    others: Vec<Other>,
+}
+
+impl Scene {
+    fn of(objects: &[Value]) -> Self {
+        let policy = json!({"placementType": "PickFixed", "clusterNames": ["a", "b"]});
+        let clusters = vec![cluster("a", "prod"), cluster("b", "dev")];
+        let mut hub = Hub::new(placement(&policy, &json!({}), "RollingUpdate"), clusters);
+        hub.run(|all| all);
+        let mut scene = Self {
+            live: hub.live(),
+            earlier: Earlier::default(),
+            others: Vec::new(),
+        };
+        scene.select(objects, "first");
+        let latest = scene.live.picture.groups.newest().unwrap();
+        let content = scene.content(&latest);
+        scene.earlier.contents.insert(latest.name, content);
+        scene
+    }
+
+    fn content(&self, snapshot: &LatestSnapshot) -> Content {
+        variants::content(&self.live, snapshot, self.live.selection.as_ref().unwrap())
+    }
+
+    fn select(&mut self, objects: &[Value], uid: &str) {
+        let mut selected = selection(1);
+        selected.manifests = manifests(objects, uid);
+        self.live.selection = Ok(selected);
+    }
+
+    fn placement(&mut self) -> &mut Placement {
+        Arc::make_mut(&mut self.live.picture.placement)
+    }
+
+    fn annotate(&mut self, key: &str, value: &str) {
+        let annotations = self.placement().annotations_mut();
+        annotations.insert(key.to_owned(), value.to_owned());
+    }
+
+    fn deselect_b(&mut self) {
+        let policy = self.placement().spec.policy.as_mut().unwrap();
+        policy.cluster_names = Some(vec!["a".to_owned()]);
+    }
+
+    fn binding_b(&mut self) -> &mut Binding {
+        Arc::make_mut(&mut self.live.picture.bindings[1])
+    }
+
+    fn add_other(&mut self, cluster: &str, objects: &[Value]) {
+        self.others.push(Other {
+            key: ObjectKey::cluster("heir"),
+            wanted: [(cluster.to_owned(), manifests(objects, "first").into())]
+                .into_iter()
+                .collect_map(),
+        });
+    }
+
+    /// Deletes the claim on production clusters.
+    fn add_override(&mut self) {
+        let snapshot = json!({"metadata": {"name": "o-0", "namespace": "web"}, "spec": {"overrideHash": "",
+            "overrideSpec": {
+                "resourceSelectors": [{"group": "", "version": "v1", "kind": "PersistentVolumeClaim", "name": "data"}],
+                "policy": {"overrideRules": [{"overrideType": "Delete", "clusterSelector":
+                    {"clusterSelectorTerms": [{"labelSelector": {"matchLabels": {"env": "prod"}}}]}}]}}}});
+        let version = Version::Namespaced(Arc::new(serde_json::from_value(snapshot).unwrap()));
+        let picture = &mut self.live.picture;
+        let clusters = picture.clusters.clone();
+        picture.overrides = Resolved::new(picture.key(), vec![version], [], clusters, Vec::new());
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let (losses, unknown) = losses(&self.live, &self.earlier);
+        assert_eq!(unknown, BTreeSet::new());
+        let line = |one: &Deletion| {
+            let (effect, clusters) = (&one.effect, one.clusters.join(","));
+            let data = if effect.loses_data() { " DATA" } else { "" };
+            let action = effect.action.as_str();
+            format!("{action} {} {clusters} {}{data}", one.id.name, effect.cause)
+        };
+        let all = verdicts(&self.live.picture.placement, &losses, &self.others);
+        all.iter().map(line).collect()
+    }
+}
+
+const NOTHING: [&str; 0] = [];
+
+#[test]
+fn an_object_that_is_no_longer_selected_is_deleted_and_data_comes_first() {
+    let mut scene = Scene::of(&[namespace(), config(), claim()]);
+    assert_eq!(scene.lines(), NOTHING);
+    scene.select(&[namespace()], "first");
+    let expected = ["delete data a,b removed DATA", "delete c a,b removed"];
+    assert_eq!(scene.lines(), expected);
+}
+
+#[test]
+fn an_object_that_leaves_an_envelope_is_deleted() {
+    let envelope = |data| {
+        json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
+            "metadata": {"name": "e", "namespace": "web"}, "data": data})
+    };
+    let mut scene = Scene::of(&[envelope(json!({"a": config(), "b": claim()}))]);
+    scene.select(&[envelope(json!({"a": config()}))], "first");
+    assert_eq!(scene.lines(), ["delete data a,b removed DATA"]);
+}
+
+#[test]
+fn another_version_of_a_kind_deletes_nothing() {
+    let mut scene = Scene::of(&[config()]);
+    scene.select(&[with(config(), "apiVersion", json!("v2"))], "first");
+    assert_eq!(scene.lines(), NOTHING);
+}
+
+#[test]
+fn an_object_is_handed_over_only_where_another_placement_wants_it() {
+    let mut scene = Scene::of(&[namespace(), claim()]);
+    scene.select(&[namespace()], "first");
+    scene.add_other("a", &[claim()]);
+    let expected = ["delete data b removed DATA", "hand over data a removed"];
+    assert_eq!(scene.lines(), expected);
+}
+
+#[test]
+fn an_override_of_type_delete_counts_until_it_is_rolled_out() {
+    let mut scene = Scene::of(&[namespace(), claim()]);
+    scene.add_override();
+    assert_eq!(scene.lines(), ["delete data a override DATA"]);
+
+    let overrides = scene.live.picture.overrides.clone();
+    let binding = Arc::make_mut(&mut scene.live.picture.bindings[0]);
+    overrides.lists(&binding.spec).set(&mut binding.spec);
+    permission::grant(binding, overrides.effect(&binding.spec));
+    assert_eq!(scene.lines(), NOTHING);
+
+    // The binding names the same override, but earlier labels gave it another effect.
+    let binding = Arc::make_mut(&mut scene.live.picture.bindings[0]);
+    permission::grant(binding, Some(permission::Effect::Nothing));
+    assert_eq!(scene.lines(), ["delete data a override DATA"]);
+}
+
+#[test]
+fn a_namespace_stays_with_what_outlives_the_placement() {
+    let mut kept = claim();
+    kept["metadata"]["annotations"] = json!({labels::KEEP: "true"});
+    let database = |when_deleted: &str| {
+        let spec = json!({"volumeClaimTemplates": [{}],
+            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": when_deleted}});
+        with(object("StatefulSet", "db"), "spec", spec)
+    };
+    let (gone, stays) = ("delete web b deselected DATA", "keep web b deselected");
+    for (inner, expected) in [
+        (config(), [gone, "delete c b deselected"]),
+        (kept, [stays, "keep data b deselected"]),
+        (database("Retain"), ["delete db b deselected", stays]),
+        (database("Delete"), [gone, "delete db b deselected DATA"]),
+    ] {
+        let mut scene = Scene::of(&[namespace(), inner]);
+        scene.deselect_b();
+        assert_eq!(scene.lines(), expected);
+    }
+}
+
+#[test]
+fn a_namespace_waits_for_the_objects_of_another_placement() {
+    let mut scene = Scene::of(&[namespace()]);
+    scene.deselect_b();
+    scene.add_other("b", &[claim()]);
+    assert_eq!(scene.lines(), ["hold web b deselected"]);
+}
+
+#[test]
+fn protection_holds_what_its_level_covers() {
+    let mut scene = Scene::of(&[config(), claim()]);
+    scene.annotate(labels::DELETION_PROTECTION, "true");
+    scene.earlier.found = Some(manifests(&[config()], "first").into());
+    assert_eq!(scene.lines(), ["hold data a,b removed"]);
+
+    let mut scene = Scene::of(&[claim()]);
+    scene.deselect_b();
+    scene.annotate(labels::DELETION_PROTECTION, "true");
+    assert_eq!(scene.lines(), ["delete data b deselected DATA"]);
+    scene.annotate(labels::DELETION_PROTECTION, "all");
+    assert_eq!(scene.lines(), ["hold data b deselected"]);
+}
+
+#[test]
+fn a_deleted_placement_deletes_its_objects_unless_it_abandons_them() {
+    let mut scene = Scene::of(&[claim()]);
+    scene.placement().metadata.deletion_timestamp = Some(Time(NOW));
+    assert_eq!(scene.lines(), ["delete data a,b placementDeleted DATA"]);
+    scene.annotate(labels::DELETION_PROTECTION, "true");
+    assert_eq!(scene.lines(), ["hold data a,b placementDeleted"]);
+    scene.annotate(labels::DELETE_STRATEGY, labels::ABANDON);
+    assert_eq!(scene.lines(), NOTHING);
+}
+
+#[test]
+fn a_pending_removal_counts_until_the_cluster_is_selected_again() {
+    let mut scene = Scene::of(&[claim()]);
+    let binding = scene.binding_b();
+    binding.metadata.deletion_timestamp = Some(Time(NOW));
+    binding.spec.state = BindingState::Unscheduled;
+    assert_eq!(scene.lines(), NOTHING);
+    scene.deselect_b();
+    assert_eq!(scene.lines(), ["delete data b deselected DATA"]);
+    let evicted = (labels::EVICTED.to_owned(), "true".to_owned());
+    scene.binding_b().annotations_mut().extend([evicted]);
+    assert_eq!(scene.lines(), ["delete data b evicted DATA"]);
+}
+
+#[test]
+fn a_cluster_that_leaves_loses_objects_only_in_a_purge() {
+    let mut scene = Scene::of(&[claim()]);
+    let member = Arc::make_mut(&mut scene.live.picture.clusters[1]);
+    member.metadata.deletion_timestamp = Some(Time(NOW));
+    assert_eq!(scene.lines(), NOTHING);
+    let member = Arc::make_mut(&mut scene.live.picture.clusters[1]);
+    let purge = (labels::PURGE.to_owned(), "true".to_owned());
+    member.annotations_mut().extend([purge]);
+    assert_eq!(scene.lines(), ["delete data b purged DATA"]);
+}
+
+#[test]
+fn a_cluster_that_is_behind_its_binding_still_has_the_earlier_objects() {
+    let mut scene = Scene::of(&[config()]);
+    scene.select(&[config(), claim()], "first");
+    let content = scene.content(&LatestSnapshot::default());
+    scene.earlier.contents.insert("older".to_owned(), content);
+    scene.select(&[config()], "first");
+    let leftover = json!([{"version": "v1", "kind": "Secret", "namespace": "web", "name": "s", "message": "m"}]);
+    let status = scene.binding_b().status.as_mut().unwrap();
+    status.observed_resource_snapshot_name = Some("older".to_owned());
+    status.leftover_placements = serde_json::from_value(leftover).unwrap();
+    let expected = ["delete data b removed DATA", "hold s b removed"];
+    assert_eq!(scene.lines(), expected);
+}
+
+#[test]
+fn only_a_new_object_with_another_immutable_field_is_recreated() {
+    let deployment = |selector: &str, replicas: u8| {
+        let spec = json!({"selector": selector, "replicas": replicas});
+        with(object("Deployment", "app"), "spec", spec)
+    };
+    let class = |name: &str| with(claim(), "spec", json!({"storageClassName": name}));
+    let recreated = Some("recreate app a,b replaced");
+    for (old, new, uid, expected) in [
+        (deployment("x", 1), deployment("y", 1), "second", recreated),
+        (deployment("x", 1), deployment("y", 1), "first", None),
+        (deployment("x", 1), deployment("x", 2), "second", None),
+        (class("x"), class("x"), "second", None),
+        (
+            class("x"),
+            class("y"),
+            "second",
+            Some("hold data a,b replaced"),
+        ),
+    ] {
+        let mut scene = Scene::of(&[old]);
+        scene.select(&[new], uid);
+        assert_eq!(scene.lines(), Vec::from_iter(expected));
+    }
+}
+
+#[test]
+fn a_snapshot_that_cannot_be_read_is_reported() {
+    let mut scene = Scene::of(&[claim()]);
+    scene.binding_b().spec.resource_snapshot_name = "lost".to_owned();
+    let (_, unknown) = losses(&scene.live, &scene.earlier);
+    assert_eq!(Vec::from_iter(unknown), ["b"]);
+}
+
+#[test]
+fn only_placements_that_may_select_an_object_are_read() {
+    let id = Manifest::of_snapshot(claim()).id;
+    for (namespace, group, kind, name, expected) in [
+        (None, "", "Namespace", Some("web"), true),
+        (None, "", "Namespace", None, true),
+        (None, "", "Namespace", Some("other"), false),
+        (None, "", "PersistentVolume", None, false),
+        (
+            None,
+            windlass_api::PLACEMENT_GROUP,
+            "ClusterResourceEnvelope",
+            Some("e"),
+            true,
+        ),
+        (Some("web"), "", "ConfigMap", None, true),
+        (Some("other"), "", "PersistentVolumeClaim", None, false),
+    ] {
+        let placement = json!({"metadata": {"name": "p", "namespace": namespace},
+            "spec": {"resourceSelectors": [{"group": group, "version": "v1", "kind": kind, "name": name}]}});
+        let placement = serde_json::from_value(placement).unwrap();
+        assert_eq!(may_concern(&placement, &id), expected, "{kind} {name:?}");
+    }
+}

@@ -1,0 +1,247 @@
+//! Deletions are visible before they happen, and while they wait.
+
+use std::path::Path;
+
+use serde_json::Value;
+use windlass_tests::dashboard::Dashboard;
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use super::{file, fleet_of, json, plan};
+
+const BOTH: &str = "member-1, member-2";
+
+pub(super) fn tests() -> Group {
+    scenarios! { set_up;
+        a_split_hands_over_what_the_new_placement_wants,
+        a_rename_deletes_nothing_once_the_new_placement_exists,
+        changes_on_the_hub_are_listed_with_their_causes,
+        the_dashboard_marks_data,
+    }
+    .build()
+}
+
+fn set_up() -> Fleet {
+    fleet_of("plan-deletions", 2)
+}
+
+/// A placement of the Namespace `app`.
+fn placement(name: &str, app: &str, scope: &str, clusters: &str) -> String {
+    format!(
+        "
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourcePlacement
+metadata: {{name: {name}}}
+spec:
+  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {app}, selectionScope: {scope}}}]
+  policy: {{placementType: PickFixed, clusterNames: [{clusters}]}}
+  strategy: {{rollingUpdate: {{maxUnavailable: 2}}}}
+"
+    )
+}
+
+fn config(app: &str, name: &str, keep: bool, value: &str) -> String {
+    format!(
+        "
+apiVersion: v1
+kind: ConfigMap
+metadata: {{name: {name}, namespace: {app}, annotations: {{windlass.dev/keep: '{keep}'}}}}
+immutable: true
+data: {{v: '{value}'}}
+"
+    )
+}
+
+/// Places a Namespace with the claim `data` and the ConfigMap `c` on both members.
+fn place(fleet: &Fleet, app: &str, more: &str) {
+    let objects = format!(
+        "
+apiVersion: v1
+kind: Namespace
+metadata: {{name: {app}}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {{name: data, namespace: {app}}}
+spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}
+---{}{more}",
+        config(app, "c", false, "1")
+    );
+    fleet.apply("hub", &objects);
+    fleet.apply("hub", &placement(app, app, "NamespaceWithResources", BOTH));
+    eventually("it is applied", || {
+        condition(fleet, app, "Applied", "status") == "True"
+    });
+}
+
+/// `ACTION NAME CLUSTERS CAUSE`, then the heir, and `data` if the object holds data.
+fn deletions(fleet: &Fleet, args: &[&str]) -> Vec<String> {
+    let told = json(fleet, args);
+    assert_eq!(told["warnings"], serde_json::json!([]));
+    let line = |one: &Value| {
+        let clusters = one["clusters"].as_array().unwrap().iter();
+        let words = [&one["action"], &one["name"]].into_iter().chain(clusters);
+        let words = words.chain([&one["cause"], &one["handedOverTo"]]);
+        let data = one["holdsData"].as_bool().unwrap().then_some("data");
+        let words: Vec<&str> = words.filter_map(Value::as_str).chain(data).collect();
+        words.join(" ")
+    };
+    told["deletions"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(line)
+        .collect()
+}
+
+fn a_split_hands_over_what_the_new_placement_wants(fleet: &Fleet) {
+    place(fleet, "shop", "");
+    assert_eq!(deletions(fleet, &["shop"]), [""; 0]);
+    let old = placement("shop", "shop", "NamespaceOnly", BOTH);
+    let path = file(fleet, "narrow.yaml", &old);
+    let text = plan(fleet, &["-f", path.to_str().unwrap()]).unwrap();
+    let expected = "
+DELETIONS
+ACTION   OBJECT                            DATA         CLUSTERS             WHY
+delete   PersistentVolumeClaim shop/data   holds data   member-1, member-2   it was deleted on the hub, or is no longer selected
+delete   ConfigMap shop/c                  -            member-1, member-2   it was deleted on the hub, or is no longer selected
+This deletes objects that hold data. The hub can't restore that data.";
+    assert!(text.contains(expected), "{text}");
+
+    let new = "
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourcePlacement
+metadata: {name: store, namespace: shop}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: PersistentVolumeClaim, name: data}]
+  policy: {placementType: PickFixed, clusterNames: [member-1]}
+";
+    let path = file(fleet, "split.yaml", &format!("{new}---{old}"));
+    let path = path.to_str().unwrap();
+    let expected = [
+        "delete data member-2 removed data",
+        "delete c member-1 member-2 removed",
+        "handOver data member-1 removed shop/store data",
+    ];
+    assert_eq!(deletions(fleet, &["-f", path]), expected);
+    assert_eq!(deletions(fleet, &["shop", "-f", path]), expected);
+
+    let unknown = placement("unknown", "shop", "NamespaceOnly", BOTH);
+    for (manifests, error) in [
+        (format!("{old}---{old}"), "contains placement shop twice"),
+        (format!("{new}---{unknown}"), "name the one to preview"),
+    ] {
+        let path = file(fleet, "unclear.yaml", &manifests);
+        let refused = plan(fleet, &["-f", path.to_str().unwrap()]).unwrap_err();
+        assert!(refused.contains(error), "{refused}");
+    }
+}
+
+fn a_rename_deletes_nothing_once_the_new_placement_exists(fleet: &mut Fleet) {
+    place(fleet, "old", "");
+    let results = |action: &str, heir: &str| {
+        [("old", " data"), ("data", " data"), ("c", "")].map(|(name, data)| {
+            format!("{action} {name} member-1 member-2 placementDeleted{heir}{data}")
+        })
+    };
+    let (deleted, handed_over) = (results("delete", ""), results("handOver", " new"));
+    assert_eq!(deletions(fleet, &["old", "--delete"]), deleted);
+    let new = placement("new", "old", "NamespaceWithResources", BOTH);
+    let path = file(fleet, "new.yaml", &new);
+    let with_file = ["old", "--delete", "-f", path.to_str().unwrap()];
+    assert_eq!(deletions(fleet, &with_file), handed_over);
+
+    fleet.kill_hub();
+    let reports = new.replace(
+        "rollingUpdate: {maxUnavailable: 2}",
+        "applyStrategy: {type: ReportDiff}",
+    );
+    fleet.apply("hub", &reports);
+    assert_eq!(deletions(fleet, &["old", "--delete"]), deleted);
+    fleet.kubectl("hub", "delete crp new");
+    fleet.apply("hub", &new);
+    fleet.kubectl("hub", "delete crp old --wait=false");
+    assert_eq!(deletions(fleet, &["old"]), handed_over);
+    fleet.start_hub();
+}
+
+fn changes_on_the_hub_are_listed_with_their_causes(fleet: &mut Fleet) {
+    place(
+        fleet,
+        "app",
+        &format!("---{}", config("app", "kept", true, "1")),
+    );
+    fleet.kill_hub();
+    fleet.kubectl("hub", "delete configmap c -n app");
+    fleet.kubectl("hub", "delete configmap kept -n app");
+    fleet.apply("hub", &config("app", "c", false, "2"));
+    fleet.kubectl("hub", "label membercluster member-2 disk=none");
+    fleet.apply(
+        "hub",
+        "
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourceOverride
+metadata: {name: no-disk, namespace: app}
+spec:
+  placement: {name: app}
+  resourceSelectors: [{group: '', version: v1, kind: PersistentVolumeClaim, name: data}]
+  policy:
+    overrideRules:
+    - clusterSelector: {clusterSelectorTerms: [{labelSelector: {matchLabels: {disk: none}}}]}
+      overrideType: Delete
+",
+    );
+    assert_eq!(
+        deletions(fleet, &["app"]),
+        [
+            "delete data member-2 override data",
+            "recreate c member-1 member-2 replaced",
+            "keep kept member-1 member-2 removed",
+        ]
+    );
+    let hub = fleet.kubeconfig("hub");
+    let diff = fleet.windlass(&["diff", "app", "--kubeconfig", hub.to_str().unwrap()]);
+    let diff = diff.unwrap_or_else(|differences| differences);
+    assert!(diff.contains("PersistentVolumeClaim.app.data"), "{diff}");
+    assert!(!diff.contains("app.kept"), "{diff}");
+
+    fleet.kubectl(
+        "hub",
+        "annotate crp app windlass.dev/deletion-protection=all",
+    );
+    assert_eq!(
+        deletions(fleet, &["app"]),
+        [
+            "hold data member-2 override data",
+            "hold c member-1 member-2 replaced",
+            "hold kept member-1 member-2 removed",
+        ]
+    );
+    fleet.start_hub();
+}
+
+fn the_dashboard_marks_data(fleet: &Fleet) {
+    place(fleet, "shown", "");
+    let dashboard = Dashboard::start(&fleet.kubeconfig("hub"), &["--port=0"], Path::new("true"));
+    let (_, form) = dashboard.http.get("/preview", &[]);
+    let (_, token) = form.rsplit_once("name=\"form-token\" value=\"").unwrap();
+    let (token, _) = token.split_once('"').unwrap();
+    let manifest = placement("shown", "shown", "NamespaceWithResources", "member-1");
+    let manifest: String = manifest
+        .bytes()
+        .map(|byte| format!("%{byte:02X}"))
+        .collect();
+    let form = format!("form-token={token}&manifest={manifest}");
+    let own = ("sec-fetch-site", "same-origin");
+    let (_, page) = dashboard.http.post("/preview", &[own], &form);
+    let mut rows = page.split("<tr");
+    let row = rows.find(|row| row.contains("PersistentVolumeClaim shown/data</th>"));
+    let row = row.unwrap_or_else(|| panic!("no row for the claim: {page}"));
+    for part in [
+        "delete",
+        "holds data",
+        "<td>member-2</td>",
+        "no longer selects",
+    ] {
+        assert!(row.contains(part), "{part}: {row}");
+    }
+}
