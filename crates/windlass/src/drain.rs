@@ -7,18 +7,21 @@ mod survey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kube::api::ListParams;
 use kube::runtime::watcher;
 use kube::{Api, ResourceExt};
-use windlass_api::conditions::{EvictionCondition, Stage};
+use windlass_api::conditions::EvictionCondition;
 use windlass_api::eviction::{
     ClusterResourcePlacementEviction as Eviction, EvictionRetry, EvictionSpec,
 };
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
-use windlass_api::scoped::{Binding, Scope};
+use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey, labels, names};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::placement::waiting::wait_reason;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
@@ -141,6 +144,8 @@ enum Step {
     Waits(String),
     /// Its binding goes; what that waits for.
     Goes(Option<String>),
+    /// The same without an eviction: its removal had already begun.
+    Leaves(Option<String>),
     /// It is not on the cluster any more.
     Gone,
     /// Nothing comes of its eviction; why.
@@ -317,10 +322,10 @@ impl Drain {
         let Some(live) = self.live(item).await? else {
             return Ok(Step::Gone);
         };
-        let goes = Ok(Step::Goes(problem(&live).map(str::to_owned)));
+        let waits = wait_reason(&live).map(str::to_owned);
         match eviction.as_deref() {
-            _ if !item.evict => goes,
-            Some(eviction) if !has_failed(eviction) => goes,
+            _ if !item.evict => Ok(Step::Leaves(waits)),
+            Some(eviction) if !has_failed(eviction) => Ok(Step::Goes(waits)),
             Some(eviction) => Ok(Step::Failed(message(eviction))),
             None => Ok(Step::Failed("its eviction was deleted".to_owned())),
         }
@@ -328,11 +333,12 @@ impl Drain {
 
     /// The binding of an item, as long as it is the same one.
     async fn live(&self, item: &Item) -> Result<Option<Binding>, ApiError> {
-        let api: Api<Binding> = Api::all_with(self.hub.client().clone(), &Scope::Cluster);
-        let live = api
-            .get_opt(&item.binding)
-            .await
-            .map_err(ApiError::from_kube)?;
+        let ObjectKey { namespace, name } = &item.binding;
+        let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
+        // The rights of a drain include only `list` for ResourceBindings.
+        let params = ListParams::default().fields(&format!("metadata.name={name}"));
+        let live = api.list(&params).await.map_err(ApiError::from_kube)?;
+        let live = live.items.into_iter().next();
         Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid)))
     }
 
@@ -418,18 +424,14 @@ fn message(eviction: &Eviction) -> String {
         .unwrap_or_default()
 }
 
-fn problem(binding: &Binding) -> Option<&str> {
-    let conditions = binding.status.as_ref()?.conditions.as_deref()?;
-    let synchronized = find(conditions, Stage::WorkSynchronized.as_str())?;
-    (synchronized.status == "False").then_some(synchronized.message.as_str())
-}
-
 fn describe(step: &Step) -> String {
     line(&match step {
         Step::Asked => "the hub has not processed its eviction yet; is the hub running?".to_owned(),
         Step::Waits(why) => format!("waiting: {why}"),
         Step::Goes(None) => "evicted, and is being deleted".to_owned(),
         Step::Goes(Some(problem)) => format!("evicted; {problem}"),
+        Step::Leaves(None) => "is being removed".to_owned(),
+        Step::Leaves(Some(problem)) => format!("is being removed; {problem}"),
         Step::Gone => "gone".to_owned(),
         Step::Failed(why) => format!("not evicted: {why}"),
     })
@@ -480,7 +482,7 @@ mod tests {
     fn a_later_run_finds_the_evictions_of_an_earlier_one() {
         let item = |uid: &str| Item {
             placement: "web".to_owned(),
-            binding: "b".to_owned(),
+            binding: ObjectKey::cluster("b"),
             uid: uid.to_owned(),
             evict: true,
             tolerates: false,

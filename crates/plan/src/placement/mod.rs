@@ -8,6 +8,7 @@ pub mod plan;
 pub mod policy;
 pub mod protection;
 pub mod readiness;
+mod removals;
 mod run_facts;
 pub mod runs;
 pub mod status;

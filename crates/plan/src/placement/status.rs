@@ -454,6 +454,7 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 /// written; under External, clusters that keep their resources although they are no longer selected.
 fn notes(picture: &Picture) -> Vec<String> {
     let mut notes = picture.idle.clone();
+    notes.extend(super::removals::notes(picture));
     if let Writes::Rejected(why) = &picture.writes {
         notes.push(format!("can't write a binding: {why}"));
     }

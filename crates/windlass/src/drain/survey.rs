@@ -4,12 +4,12 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
-use windlass_api::labels;
 use windlass_api::member::Taint;
 use windlass_api::placement::{
     ClusterResourcePlacement, PlacementPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Scope};
+use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;
@@ -29,13 +29,34 @@ pub struct Survey {
     pub stays: Vec<Stays>,
 }
 
+impl Survey {
+    /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.
+    fn add_namespaced(&mut self, binding: &Binding) {
+        let namespace = binding.namespace().unwrap_or_default();
+        let placement = format!("{namespace}/{}", placement_of(binding));
+        match binding.metadata.deletion_timestamp {
+            Some(_) => self.items.push(Item {
+                placement,
+                binding: ObjectKey::of(binding),
+                uid: binding.uid().unwrap_or_default(),
+                evict: false,
+                tolerates: false,
+            }),
+            None => self.stays.push(Stays {
+                what: format!("ResourcePlacement {placement}"),
+                why: Why::Namespaced,
+            }),
+        }
+    }
+}
+
 /// A placement that goes from the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// The ClusterResourcePlacement.
+    /// The placement; `NAMESPACE/NAME` for a ResourcePlacement.
     pub placement: String,
     /// Its binding.
-    pub binding: String,
+    pub binding: ObjectKey,
     /// UID of that.
     pub uid: String,
     /// Whether it has to be evicted; else it goes anyhow.
@@ -145,15 +166,8 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
         }
     }
     let namespaced = bound(hub.client(), Scope::Namespaced, cluster).await?;
-    for binding in namespaced
-        .iter()
-        .filter(|b| b.metadata.deletion_timestamp.is_none())
-    {
-        let namespace = binding.namespace().unwrap_or_default();
-        survey.stays.push(Stays {
-            what: format!("ResourcePlacement {namespace}/{}", placement_of(binding)),
-            why: Why::Namespaced,
-        });
+    for binding in &namespaced {
+        survey.add_namespaced(binding);
     }
     survey
         .items
@@ -179,7 +193,7 @@ fn sort(
 ) -> Result<Item, Why> {
     let mut item = Item {
         placement: placement_of(binding),
-        binding: binding.name_any(),
+        binding: ObjectKey::of(binding),
         uid: binding.uid().unwrap_or_default(),
         evict: false,
         tolerates: false,

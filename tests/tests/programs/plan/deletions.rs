@@ -16,6 +16,12 @@ pub(super) fn tests() -> Group {
         a_rename_deletes_nothing_once_the_new_placement_exists,
         changes_on_the_hub_are_listed_with_their_causes,
         the_dashboard_marks_data,
+        a_removal_that_waits_for_a_cluster_is_shown after [
+            a_split_hands_over_what_the_new_placement_wants,
+            a_rename_deletes_nothing_once_the_new_placement_exists,
+            changes_on_the_hub_are_listed_with_their_causes,
+            the_dashboard_marks_data
+        ],
     }
     .build()
 }
@@ -244,4 +250,76 @@ fn the_dashboard_marks_data(fleet: &Fleet) {
     ] {
         assert!(row.contains(part), "{part}: {row}");
     }
+}
+
+fn a_removal_that_waits_for_a_cluster_is_shown(fleet: &mut Fleet) {
+    place(fleet, "away", "");
+    let only = |clusters| placement("away", "away", "NamespaceWithResources", clusters);
+    let scheduled = || condition(fleet, "away", "Scheduled", "message");
+    assert!(!scheduled().contains("removed"), "{}", scheduled());
+    let of_team = "
+{apiVersion: v1, kind: Namespace, metadata: {name: team}}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourcePlacement
+metadata: {name: own, namespace: team}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
+  policy: {placementType: PickFixed, clusterNames: [member-2]}
+";
+    fleet.apply(
+        "member-2",
+        "{apiVersion: v1, kind: Namespace, metadata: {name: team}}",
+    );
+    fleet.apply(
+        "hub",
+        &format!("{of_team}---{}", config("team", "c", false, "1")),
+    );
+    eventually("the team's object is placed", || {
+        fleet.get("member-2", "configmap c -n team", "{.data.v}") == "1"
+    });
+
+    fleet.control("stop", "member-2");
+    fleet.apply("hub", &only("member-1"));
+    fleet.kubectl("hub", "delete resourceplacement own -n team --wait=false");
+    let note = "the placement is being removed from member-2 (";
+    let names_cluster = |text: &str, start: &str| {
+        let rest = text
+            .split_once(start)
+            .and_then(|(_, rest)| rest.lines().next());
+        rest.is_some_and(|wait| wait.contains("cluster member-2"))
+    };
+    eventually("the status says what the removal waits for", || {
+        names_cluster(&scheduled(), note)
+    });
+    let hub = fleet.kubeconfig("hub");
+    let hub = hub.to_str().unwrap();
+    let status = fleet
+        .windlass(&["status", "away", "--kubeconfig", hub])
+        .unwrap();
+    assert!(names_cluster(&status, note), "{status}");
+    let pending = "delete data member-2 deselected data".to_owned();
+    assert!(deletions(fleet, &["away"]).contains(&pending));
+    eventually("the drain says what the removals wait for", || {
+        let drain = [
+            "drain",
+            "member-2",
+            "--hub-kubeconfig",
+            hub,
+            "--timeout",
+            "2s",
+        ];
+        let said = fleet.windlass(&drain).unwrap_err();
+        let waits = |name| names_cluster(&said, &format!("  {name}: is being removed; "));
+        waits("away") && waits("team/own")
+    });
+
+    fleet.control("start", "member-2");
+    eventually("the note ends with the removal", || {
+        !scheduled().contains("removed")
+    });
+    assert_eq!(
+        fleet.get("member-2", "configmap c -n away", "{.data.v}"),
+        ""
+    );
 }

@@ -1,0 +1,216 @@
+//! The clusters from which a placement is being removed, or will be. A status has entries only for selected clusters,
+//! so its condition Scheduled names these.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::CollectMap;
+use windlass_api::scoped::Binding;
+use windlass_api::work::RemovalMode;
+use windlass_api::{labels, text};
+
+use super::picture::Picture;
+use super::waiting::wait_reason;
+use crate::removal::{self, Fate};
+
+/// How many clusters a note names with what they wait for.
+const EXPLAINED: usize = 10;
+/// How many further clusters it names. The length of a condition's message is limited.
+const NAMED: usize = 100;
+/// Characters of what one cluster waits for.
+const LONGEST: usize = 600;
+
+/// The notes about removals; none if there is no removal.
+pub(super) fn notes(picture: &Picture) -> Vec<String> {
+    let (mut begun, mut planned) = (BTreeMap::new(), BTreeMap::new());
+    for binding in removed(picture) {
+        let cluster = binding.spec.target_cluster.as_str();
+        if binding.metadata.deletion_timestamp.is_some() {
+            begun.insert(cluster, progress(picture, binding));
+        } else if !picture.is_external() {
+            // Under External, another note names these bindings.
+            planned.insert(cluster, obstacle(picture, cluster));
+        }
+    }
+    [("is being removed", begun), ("will be removed", planned)]
+        .into_iter()
+        .filter(|(_, waits)| !waits.is_empty())
+        .map(|(what, waits)| format!("the placement {what} from {}", listed(&waits)))
+        .collect()
+}
+
+/// The bindings whose objects are deleted. If the cluster is selected again, its new binding takes them over.
+fn removed(picture: &Picture) -> Vec<&Binding> {
+    let bindings = picture.bindings.iter().map(|binding| &**binding);
+    let (ending, live): (Vec<_>, Vec<_>) = bindings.partition(|binding| {
+        binding.metadata.deletion_timestamp.is_some()
+            || binding.spec.state == BindingState::Unscheduled
+    });
+    if ending.is_empty() {
+        return ending;
+    }
+    let selected: BTreeSet<&String> = live.iter().map(|b| &b.spec.target_cluster).collect();
+    let members = picture.clusters.iter();
+    let members: BTreeMap<_, _> = members
+        .filter_map(|member| Some((member.metadata.name.as_ref()?, member)))
+        .collect_map();
+    let deletes = |binding: &&Binding| {
+        let cluster = &binding.spec.target_cluster;
+        let member = members.get(cluster);
+        let fate = member.map(|member| removal::fate(member, Some(&picture.placement), binding));
+        !binding.spec.resource_snapshot_name.is_empty()
+            && !selected.contains(cluster)
+            && matches!(
+                fate,
+                Some(Fate::Removed(RemovalMode::Placement | RemovalMode::Purge))
+            )
+    };
+    ending.into_iter().filter(deletes).collect()
+}
+
+/// What a removal that has begun waits for.
+fn progress(picture: &Picture, binding: &Binding) -> String {
+    let cluster = &binding.spec.target_cluster;
+    match wait_reason(binding) {
+        Some(reason) => text::cut_chars(reason, LONGEST),
+        None if picture.unreachable.contains(cluster) => unreachable(cluster),
+        None => "removing".to_owned(),
+    }
+}
+
+/// Why a removal has not begun.
+fn obstacle(picture: &Picture, cluster: &str) -> String {
+    const ROOM: &str = "waiting until the rollout strategy allows it";
+    let protection = labels::DELETION_PROTECTION;
+    let annotations = picture.placement.annotations();
+    if annotations
+        .get(protection)
+        .is_some_and(|value| value == "all")
+    {
+        format!("held by the annotation {protection}")
+    } else if picture.unreachable.contains(cluster) {
+        format!("{ROOM}, and {}", unreachable(cluster))
+    } else {
+        ROOM.to_owned()
+    }
+}
+
+fn unreachable(cluster: &str) -> String {
+    format!("waiting for cluster {cluster} to be reachable")
+}
+
+fn listed(waits: &BTreeMap<&str, String>) -> String {
+    let explained = waits.iter().take(EXPLAINED);
+    let explained = explained.map(|(cluster, wait)| format!("{cluster} ({wait})"));
+    let named = waits.keys().skip(EXPLAINED).take(NAMED);
+    let all: Vec<String> = explained.chain(named.map(ToString::to_string)).collect();
+    match waits.len() - all.len() {
+        0 => all.join(", "),
+        more => format!("{} and {more} more", all.join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use jiff::Timestamp;
+    use windlass_api::Time;
+    use windlass_api::member::MemberCluster;
+    use windlass_api::scoped::Placement;
+
+    use super::*;
+    use crate::binding_status::refused::filled;
+    use crate::binding_status::report::RemovalWait;
+
+    const NOW: Timestamp = Timestamp::UNIX_EPOCH;
+
+    fn bound(cluster: &str) -> Binding {
+        let mut binding = Binding::default();
+        binding.spec.target_cluster = cluster.to_owned();
+        binding.spec.resource_snapshot_name = "web-0-snapshot".to_owned();
+        binding.spec.state = BindingState::Bound;
+        binding
+    }
+
+    fn unscheduled(cluster: &str) -> Binding {
+        let mut binding = bound(cluster);
+        removal::give_up(&mut binding);
+        binding
+    }
+
+    fn deleted(mut binding: Binding) -> Binding {
+        binding.metadata.deletion_timestamp = Some(Time(NOW));
+        binding
+    }
+
+    fn picture(bindings: Vec<Binding>) -> Picture {
+        let member = |binding: &Binding| {
+            let mut member = MemberCluster::default();
+            member.metadata.name = Some(binding.spec.target_cluster.clone());
+            Arc::new(member)
+        };
+        Picture {
+            clusters: bindings.iter().map(member).collect(),
+            bindings: bindings.into_iter().map(Arc::new).collect(),
+            unreachable: BTreeSet::from(["away".to_owned()]),
+            ..Picture::of(Arc::new(Placement::new("web", Default::default())), NOW)
+        }
+    }
+
+    #[test]
+    fn each_removal_is_named_with_what_it_waits_for() {
+        let mut blocked = deleted(unscheduled("east"));
+        blocked.status = Some(filled(&blocked, None, NOW, |report| {
+            report.removing(RemovalWait::Blocked("waiting for Namespace web".to_owned()));
+        }));
+        let away = deleted(unscheduled("away"));
+        let all = vec![blocked, away, unscheduled("west"), bound("north")];
+        assert_eq!(
+            notes(&picture(all)),
+            [
+                "the placement is being removed from away (waiting for cluster away to be reachable), east (waiting \
+                 for Namespace web)",
+                "the placement will be removed from west (waiting until the rollout strategy allows it)",
+            ]
+        );
+    }
+
+    #[test]
+    fn a_binding_whose_objects_stay_causes_no_note() {
+        let mut empty = unscheduled("east");
+        empty.spec.resource_snapshot_name.clear();
+        let selected_again = vec![deleted(unscheduled("east")), bound("east")];
+        let mut leaves = picture(vec![deleted(unscheduled("east"))]);
+        let member = Arc::make_mut(&mut leaves.clusters[0]);
+        member.metadata.deletion_timestamp = Some(Time(NOW));
+        for (what, picture) in [
+            ("selected", picture(vec![bound("east")])),
+            ("never delivered", picture(vec![empty])),
+            ("deleted by mistake", picture(vec![deleted(bound("east"))])),
+            ("selected again", picture(selected_again)),
+            ("leaves without a purge", leaves),
+        ] {
+            assert_eq!(notes(&picture), [""; 0], "{what}");
+        }
+    }
+
+    #[test]
+    fn protection_is_named_as_the_obstacle() {
+        let mut picture = picture(vec![unscheduled("east")]);
+        let all = (labels::DELETION_PROTECTION.to_owned(), "all".to_owned());
+        let placement = Arc::make_mut(&mut picture.placement);
+        placement.annotations_mut().extend([all]);
+        let note = notes(&picture).concat();
+        assert!(note.contains("east (held by the annotation"), "{note}");
+    }
+
+    #[test]
+    fn a_note_about_a_large_fleet_is_cut() {
+        let all = (0..200).map(|n| deleted(unscheduled(&format!("c{n:03}"))));
+        let note = notes(&picture(all.collect())).concat();
+        assert!(note.contains("c009 (removing), c010, c011"), "{note}");
+        assert!(note.ends_with("c109 and 90 more"), "{note}");
+    }
+}
