@@ -351,7 +351,10 @@ impl<'a> Ledger<'a> {
         if placement_type(policy) == PlacementType::PickFixed {
             return Err(Why::new(
                 "Found ClusterResourcePlacement with PickFixed placement type targeted by eviction",
-                format!("remove {cluster} from spec.policy.clusterNames of {placement} instead"),
+                format!(
+                    "remove {cluster} from spec.policy.clusterNames of {placement} instead, which deletes its objects \
+                     and data there"
+                ),
             ));
         }
         Ok(policy)

@@ -376,6 +376,10 @@ impl Drain {
         for stays in stays {
             text.push_str(&format!("\n  {}", stays.describe(cluster)));
         }
+        text.push_str(&format!(
+            "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims and \
+             their data."
+        ));
         if stays.iter().any(|stays| is_relevant(&stays)) {
             return Err(text.into());
         }

@@ -27,7 +27,7 @@ pub struct Args {
     name: String,
     #[command(flatten)]
     hub: HubConnection,
-    /// Also delete what the hub created on the cluster. What was there before stays.
+    /// Also delete what the hub created on the cluster, including claims and their data. What was there before stays.
     #[arg(long)]
     purge: bool,
     /// Don't wait for a cluster that can't be reached: what runs there is left behind and listed. Without this flag,

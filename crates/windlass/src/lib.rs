@@ -69,7 +69,8 @@ enum Command {
     Demo(demo::Args),
     /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
     Diff(diff::Args),
-    /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it.
+    /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it. This deletes their
+    /// objects there, including claims and their data.
     Drain(drain::Args),
     /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
     Hook(hook::Args),

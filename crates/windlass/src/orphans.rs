@@ -31,7 +31,7 @@ const FIELD_MANAGER: &str = "windlass-orphans";
     after_help = "Examples:
   windlass orphans                                      list orphans on all clusters
   windlass orphans adopt web-work --cluster east        bring the objects back to the hub, with a placement
-  windlass orphans delete web-work --cluster east       delete the objects on the cluster"
+  windlass orphans delete web-work --cluster east       delete the objects and their data on the cluster"
 )]
 pub struct Args {
     #[command(subcommand)]
@@ -54,7 +54,8 @@ struct List {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Delete the objects of an AppliedWork from its cluster. Objects that the hub only took over stay.
+    /// Delete the objects of an AppliedWork from its cluster, including claims and their data. Objects that the hub
+    /// only took over stay, and so do those that an annotation keeps.
     Delete {
         #[command(flatten)]
         which: Which,

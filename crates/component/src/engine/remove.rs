@@ -224,7 +224,9 @@ impl Engine {
                 |kind: &str, object: &Metadata| !is_ours(object) && is_somebodys_own(kind, object);
             let client = self.writer.client();
             let found = first_in_namespace(client, &self.discovery, &id.name, foreign).await?;
-            return Ok(found.map(|what| format!("{id} contains {what}; delete that first")));
+            return Ok(found.map(|what| {
+                format!("{id} contains {what}; delete that first, with any data in it")
+            }));
         }
         let types: Vec<ProvidedType> = item.provided().collect();
         let used = self.used(&types, work.owner).await?;
@@ -268,7 +270,8 @@ impl Engine {
                 Ok(Some(object)) => {
                     let key = ObjectKey::of(&object);
                     return Ok(Some(format!(
-                        "in use by {name} {key}, which does not belong to the component; delete that first"
+                        "in use by {name} {key}, which does not belong to the component; delete that first, with any \
+                         data in it"
                     )));
                 }
                 // The kind was discovered before its server went down.

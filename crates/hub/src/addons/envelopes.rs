@@ -117,7 +117,8 @@ pub(super) async fn conflict(
         let live = actor.writer.get_dyn(&kind, namespace, &listed.name).await?;
         if live.is_some_and(|live| !belongs(&live, addon)) {
             let message = format!(
-                "{} {} already exists and does not belong to this Addon; delete it, or rename the Addon",
+                "{} {} already exists and does not belong to this Addon; rename the Addon, or delete it, which also \
+                 deletes the objects and data that it has placed on clusters",
                 kind.kind,
                 key_of(&listed)
             );

@@ -128,10 +128,13 @@ impl Delivery {
         let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
         let orphans = match known.is_some_and(|known| !is_push(&known)) {
             true => format!(
-                "to delete the remaining objects, delete the Works of {placement} in namespace {}",
+                "to delete the remaining objects and their data, delete the Works of {placement} in namespace {}",
                 member_namespace(cluster)
             ),
-            false => "to list or delete the remaining objects: windlass orphans".to_owned(),
+            false => {
+                "to list the remaining objects, or to delete them and their data: windlass orphans"
+                    .to_owned()
+            }
         };
         let (reason, note) = match why {
             Unproven::Selected => (

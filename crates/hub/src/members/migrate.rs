@@ -423,7 +423,7 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
         .iter()
         .find_map(|(name, why)| Some((name, why.as_ref()?)));
     let problem = known.map_or_else(String::new, |(name, why)| {
-        format!("; {name}: {why}; fix that, or remove {name} from the cluster")
+        format!("; {name}: {why}; fix that, or remove {name} from the cluster, which deletes its data there")
     });
     Some(format!("{number} placement(s), {named}{problem}"))
 }
@@ -515,7 +515,7 @@ mod tests {
             (
                 vec![("d", bad), ("c", None), ("b", None), ("a", None)],
                 Some(
-                    "4 placement(s), a, b, c; d: no such path; fix that, or remove d from the cluster",
+                    "4 placement(s), a, b, c; d: no such path; fix that, or remove d from the cluster, which deletes its data there",
                 ),
             ),
         ] {

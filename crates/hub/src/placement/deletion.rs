@@ -216,7 +216,7 @@ fn left_by_addon(addon: &str, clusters: usize) -> Transition {
     let note = format!(
         "The placement belongs to Addon {addon}, which does not exist, and the hub has no record that somebody \
          deleted the Addon. The placed resources stay on {clusters} cluster(s). To manage them again, recreate the \
-         Addon. To delete them: windlass orphans"
+         Addon. To delete them and their data: windlass orphans"
     );
     left("AddonMissing", note)
 }

@@ -78,7 +78,7 @@ fn left(placement: &ObjectKey, binding: &Binding) -> Transition {
         action: "Keep",
         note: format!(
             "{kind} {placement} does not exist. The resources that it placed on cluster {cluster} stay as they are. \
-             To manage them again, recreate the placement. To delete them: windlass orphans"
+             To manage them again, recreate the placement. To delete them and their data: windlass orphans"
         ),
         cluster: Some(cluster.clone()),
         index: String::new(),

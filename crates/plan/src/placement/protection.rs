@@ -114,7 +114,7 @@ fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
     };
     format!(
         "deleted or no longer selected on the hub, but kept on the clusters: {}{tail}. Create or select them again, \
-         or remove the annotation {} to delete them on the clusters",
+         or remove the annotation {} to delete them on the clusters, with any data in them",
         named.join(", "),
         labels::DELETION_PROTECTION
     )

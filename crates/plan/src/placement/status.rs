@@ -482,8 +482,8 @@ fn notes(picture: &Picture) -> Vec<String> {
                 String::new()
             };
             notes.push(format!(
-                "clusters that are no longer selected keep their resources until you delete their bindings: \
-                 {}{tail}",
+                "clusters that are no longer selected keep their resources until you delete their bindings, which \
+                 deletes the resources and their data: {}{tail}",
                 named.join(", ")
             ));
         }

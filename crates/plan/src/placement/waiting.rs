@@ -23,8 +23,9 @@ const REMOVING: &str = "removing";
 /// Why the deletion of a protected placement does not continue.
 fn held(bindings: &[Arc<Binding>]) -> String {
     format!(
-        "Protected: the placed resources stay on {} cluster(s). To delete them there, remove the annotation {}. To \
-         keep them running without a placement, first set spec.strategy.deleteStrategy.propagationPolicy to Abandon",
+        "Protected: the placed resources stay on {} cluster(s). To delete them there, with any data in them, remove \
+         the annotation {}. To keep them running without a placement, first set \
+         spec.strategy.deleteStrategy.propagationPolicy to Abandon",
         bindings.len(),
         labels::DELETION_PROTECTION
     )

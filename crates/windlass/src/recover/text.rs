@@ -142,7 +142,7 @@ fn list(found: &Differences) -> String {
         text += &format!("  released  {object}: it stays, without an owner\n");
     }
     for object in &found.deleted {
-        text += &format!("  deleted   {object}: by the cluster's agent\n");
+        text += &format!("  deleted   {object}: by the cluster's agent, with any data in it\n");
     }
     if text.is_empty() {
         text += "  nothing changes\n";
@@ -193,7 +193,7 @@ What the hub's version changes for web on east, far:
   changed   ConfigMap web/c: /data/1, /data/2, /data/3, /data/4, /data/5 and 2 more
   created   ConfigMap web/old
   released  ConfigMap web/new: it stays, without an owner
-  deleted   ConfigMap web/gone: by the cluster's agent
+  deleted   ConfigMap web/gone: by the cluster's agent, with any data in it
 
 What the hub's version changes for web on north:
   nothing changes

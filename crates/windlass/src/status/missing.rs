@@ -65,7 +65,7 @@ pub fn text(missing: &BTreeMap<ObjectKey, usize>) -> String {
     let describe = |(placement, clusters): (&ObjectKey, &usize)| {
         format!(
             "\n{placement} does not exist, and what it placed stays on {clusters} cluster(s). Create the placement again, or \
-             delete what is left: windlass orphans\n"
+             delete what is left, with its data: windlass orphans\n"
         )
     };
     missing.iter().map(describe).collect()
