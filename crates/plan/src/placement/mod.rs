@@ -9,6 +9,7 @@ pub mod policy;
 pub mod protection;
 pub mod readiness;
 mod records;
+mod removals;
 mod run_facts;
 pub mod runs;
 pub mod status;

@@ -170,7 +170,7 @@ fn rendered_for(manifest: &Manifest) -> Option<&str> {
 fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
     format!(
         "deleted or no longer selected on the hub, but kept on the clusters: {}. Create or select them again, \
-         or remove the annotation {} to delete them on the clusters, with all their data",
+         or remove the annotation {} to delete them on the clusters, with any data in them",
         some_of(kept),
         labels::DELETION_PROTECTION
     )

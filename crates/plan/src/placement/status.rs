@@ -468,6 +468,7 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 /// are no longer selected.
 fn notes(picture: &Picture) -> Vec<String> {
     let mut notes = picture.idle.clone();
+    notes.extend(super::removals::notes(picture));
     if let Writes::Rejected(why) = &picture.writes {
         notes.push(format!("can't write a binding: {why}"));
     }
@@ -502,8 +503,8 @@ fn notes(picture: &Picture) -> Vec<String> {
                 String::new()
             };
             notes.push(format!(
-                "clusters that are no longer selected keep their resources until you delete their bindings: \
-                 {}{tail}",
+                "clusters that are no longer selected keep their resources until you delete their bindings, which \
+                 deletes the resources and their data: {}{tail}",
                 named.join(", ")
             ));
         }
