@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use kube::core::{GroupVersionKind, ObjectMeta};
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -190,6 +191,12 @@ impl Contents {
         let manifests = &decision.selection.as_ref()?.manifests;
         let make = || Arc::new(Catalog::of(placement, manifests, &self.filter));
         Some(Arc::clone(decision.catalog.get_or_init(make)))
+    }
+
+    /// Whether the hub's flags keep selectors from finding an object.
+    pub(crate) fn is_excluded(&self, id: &ManifestId) -> bool {
+        let kind = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        self.filter.is_left_out(&kind) || self.filter.passes_over(&kind, &ObjectMeta::default())
     }
 
     /// The objects of a snapshot; none of them if it does not exist, or belongs to another placement.

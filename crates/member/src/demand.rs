@@ -20,9 +20,9 @@ pub struct Assessment {
     pub wants: Vec<Want>,
     /// Its last version on the hub had an annotation that keeps it. That version may never have reached the cluster.
     pub is_kept: bool,
-    /// An update run has taken the placement back to a version from before the object, and the latest version still
-    /// contains it.
-    pub is_rolled_back: bool,
+    /// The placement does not place it now, but must keep it if another one has handed it over: a later update run
+    /// brings it, or only a flag of the hub excludes it.
+    pub keeps_inherited: bool,
 }
 
 impl Assessment {
@@ -33,14 +33,13 @@ impl Assessment {
             cause,
             wants: Vec::new(),
             is_kept: false,
-            is_rolled_back: false,
+            keeps_inherited: false,
         }
     }
 
-    /// The wants for the decision. A rollback removes an object, unless another placement has handed it over: then it
-    /// waits for the run that brings the latest version.
+    /// The wants for the decision.
     pub(crate) fn wants_of(&self, own: &ObjectKey, is_handed_over: bool) -> Vec<Want> {
-        let waits = (self.is_rolled_back && is_handed_over).then(|| Want::Wanted(own.clone()));
+        let waits = (self.keeps_inherited && is_handed_over).then(|| Want::Wanted(own.clone()));
         self.wants.iter().cloned().chain(waits).collect()
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_render::deletion::{holds_data, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::{Part, Scope, is_confined};
+use windlass_render::{Part, Scope, refusal};
 
 use crate::render;
 use crate::selection::rules::ApiFilter;
@@ -41,8 +41,7 @@ impl Catalog {
             .filter(is_envelope)
             .map(|envelope| envelope.object.clone());
         let opened = render::open(envelopes.collect(), &[], filter).manifests;
-        let namespace = placement.namespace.as_str();
-        let scope = match namespace {
+        let scope = match placement.namespace.as_str() {
             "" => Scope::Cluster,
             namespace => Scope::Namespace(namespace),
         };
@@ -59,8 +58,7 @@ impl Catalog {
                 vouched: manifest.vouched,
             };
             // A tenant must not inherit an object that it may not place.
-            let is_refused = is_confined(scope, &part)
-                && filter.confinement().object(namespace, object).is_err();
+            let is_refused = refusal(scope, filter.confinement(), &part).is_some();
             all.entry(id.any_version()).or_insert_with(|| Listed {
                 is_allowed: manifest.problem.is_none() && !is_refused,
                 is_kept: is_kept(object),

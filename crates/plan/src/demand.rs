@@ -55,7 +55,9 @@ pub fn reach(placement: &Placement, id: &ManifestId) -> Reach {
             }
         } else if is_kind && is_within && name_of(term).is_none_or(|name| name == id.name) {
             Reach::Direct
-        } else if term.group == PLACEMENT_GROUP {
+        } else if term.group == PLACEMENT_GROUP
+            && (is_within || placement.metadata.namespace.is_none())
+        {
             Reach::Indirect
         } else {
             Reach::No
@@ -208,6 +210,11 @@ mod tests {
                 "",
                 json!([term("ClusterResourceEnvelope", "e", None)]),
                 [Indirect; 3],
+            ),
+            (
+                "shop",
+                json!([term("ResourceEnvelope", "e", None)]),
+                [No, Indirect, No],
             ),
             ("shop", json!([term("Secret", "s", None)]), [No, Direct, No]),
             (

@@ -39,7 +39,7 @@ pub use error::{OverrideName, RenderError};
 pub use idle::Placed;
 pub use object::{ObjectId, is_cluster_scoped};
 pub use overrides::{Override, effects};
-pub use scope::{Scope, is_confined};
+pub use scope::{Scope, is_confined, refusal};
 pub use subject::{PlacementKey, Subject};
 
 /// The cluster that manifests are for.

@@ -23,13 +23,8 @@ pub enum Scope<'a> {
 /// Errors for objects that the placement must not contain.
 pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     let refused = parts.iter().filter_map(|part| {
-        let own = author(view.scope, part)?;
+        let why = refusal(view.scope, view.confinement, part)?;
         let id = ObjectId::of(part.object);
-        let why = match view.confinement.object(own, part.object) {
-            Err(refusal) => refusal.to_string(),
-            Ok(()) if part.envelope.is_none() => return None,
-            Ok(()) => view.confinement.enveloped(part.object).err()?,
-        };
         Some(RenderError {
             cluster: view.cluster.name.to_owned(),
             object: Some(id.to_string()),
@@ -41,6 +36,16 @@ pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
         })
     });
     refused.collect()
+}
+
+/// Why a placement must not contain an object; none if it may.
+#[must_use]
+pub fn refusal(scope: Scope<'_>, confinement: &Confinement, part: &Part<'_>) -> Option<String> {
+    match confinement.object(author(scope, part)?, part.object) {
+        Err(refusal) => Some(refusal.to_string()),
+        Ok(()) if part.envelope.is_none() => None,
+        Ok(()) => confinement.enveloped(part.object).err(),
+    }
 }
 
 /// Whether the author of a manifest may have rights only in a namespace, so that the hub's own checks may not have

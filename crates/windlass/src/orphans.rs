@@ -4,6 +4,7 @@
 mod adopt;
 mod delete;
 mod find;
+mod heirs;
 
 use std::time::Duration;
 

@@ -8,7 +8,7 @@ mod differences;
 mod earlier;
 mod kept;
 mod text;
-mod wanted;
+pub(crate) mod wanted;
 
 use std::sync::Arc;
 use std::time::Duration;

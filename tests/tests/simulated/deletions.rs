@@ -19,6 +19,7 @@ pub(crate) fn tests() -> Vec<Group> {
         hand_over::objects_wait_for_the_first_run_of_their_new_placement,
         hand_over::a_shared_namespace_is_deleted_with_the_last_placement,
         hand_over::a_typo_that_is_corrected_while_the_cluster_is_away_deletes_nothing,
+        hand_over::deleting_an_orphan_hands_over_what_a_placement_wants,
         staying::the_claim_of_a_stateful_set_blocks_neither_a_drain_nor_the_return,
         staying::a_new_uid_on_the_hub_recreates_nothing,
         staying::old_objects_stay_while_the_cluster_refuses_the_new_ones,

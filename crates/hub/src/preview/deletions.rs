@@ -12,7 +12,6 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use kube::ResourceExt;
 use serde::Serialize;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
@@ -20,10 +19,9 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_plan::identifier::identifier_of;
-use windlass_plan::placement::protection::is_protected;
+use windlass_plan::placement::protection::level;
 use windlass_render::deletion::{
-    Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
-    is_kept,
+    Case, Cause, Contents, Hold, Verdict, Want, decide, holds_data, is_container, is_kept,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -142,7 +140,7 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
             let Manifest { id, object, .. } = &*dropped.manifest;
             let wants = wants.get(&identity(id)).map_or(&[][..], Vec::as_slice);
             let mut case = Case::new((id, object), &key, Some(dropped.cause), wants);
-            case.protection = protection(placement);
+            case.protection = level(placement);
             if is_container(id) {
                 case.contents = contents(&dropped.manifest, loss, &all);
             }
@@ -169,17 +167,6 @@ fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity
         }
     }
     wants
-}
-
-fn protection(placement: &Placement) -> Protection {
-    let value = placement.annotations().get(labels::DELETION_PROTECTION);
-    if value.is_some_and(|value| value == "all") {
-        Protection::All
-    } else if is_protected(placement) {
-        Protection::On
-    } else {
-        Protection::Off
-    }
 }
 
 /// What the hub knows to be in a Namespace or CustomResourceDefinition.

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
@@ -11,6 +10,7 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
 
 use super::picture::Picture;
+use super::protection::protects_all;
 use super::waiting::wait_reason;
 use crate::removal::{self, Fate};
 
@@ -83,11 +83,7 @@ fn progress(picture: &Picture, binding: &Binding) -> String {
 fn obstacle(picture: &Picture, cluster: &str) -> String {
     const ROOM: &str = "waiting until the rollout strategy allows it";
     let protection = labels::DELETION_PROTECTION;
-    let annotations = picture.placement.annotations();
-    if annotations
-        .get(protection)
-        .is_some_and(|value| value == "all")
-    {
+    if protects_all(&picture.placement) {
         format!("held by the annotation {protection}")
     } else if picture.unreachable.contains(cluster) {
         format!("{ROOM}, and {}", unreachable(cluster))

@@ -9,13 +9,14 @@ use kube::core::GroupVersionKind;
 use kube::{Api, Client};
 use serde_json::Value;
 use tokio::sync::Notify;
+use windlass_api::labels;
 use windlass_api::scoped::Binding;
 use windlass_api::work::{Origin, RemovalMode};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Discovery, Gate, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::deletions::{contents_among, why_released};
+use windlass_member::demand::Demand;
 use windlass_member::inventory::id_of;
 use windlass_member::object::as_json;
 use windlass_member::{Member, MemberOptions, Removal};
@@ -23,6 +24,7 @@ use windlass_render::deletion::{Case, Cause, Verdict, decide, is_container};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::find::{Orphan, find};
+use super::heirs::Heirs;
 use super::{FIELD_MANAGER, Which, at};
 use crate::cli::{Failure, api_failure, print_line};
 use crate::members::{Members, Use, list, unanswered};
@@ -40,7 +42,8 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     let reader = members.connect(&orphan.cluster, Use::Read).await?;
     let objects = read_objects(reader, orphan).await;
     let objects = objects.map_err(|error| unanswered(&orphan.cluster, &error))?;
-    print_line(&announced(orphan, &objects));
+    let heirs = Heirs::read(hub.client(), orphan).await?;
+    print_line(&announced(orphan, &objects, &heirs));
     if !yes && !agreed()? {
         print_line("nothing was changed");
         return Ok(());
@@ -56,7 +59,7 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
         concurrency: CONCURRENCY,
     });
     let until = clock::monotonic() + which.timeout;
-    let result = remove(&member, orphan, &changed, until).await;
+    let result = remove(&member, (orphan, &heirs), &changed, until).await;
     member.stop();
     result?;
     delete_bindings(&hub, orphan).await?;
@@ -106,21 +109,21 @@ async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiErr
 type Objects = BTreeMap<ManifestId, Manifest>;
 
 /// What will happen to each object.
-fn announced(orphan: &Orphan, objects: &Objects) -> String {
-    let placement = orphan.placement.clone();
-    let placement = placement.unwrap_or_else(|| ObjectKey::cluster(""));
+fn announced(orphan: &Orphan, objects: &Objects, heirs: &Heirs) -> String {
     let mut text = format!("On cluster {}:", orphan.cluster);
     for entry in orphan.entries() {
         let id = id_of(entry);
         let live = objects.get(&id);
         let object = live.map_or(&Value::Null, |live| &live.object);
         let cause = Some(Cause::PlacementDeleted);
-        let mut case = Case::new((&id, object), &placement, cause, &[]);
+        let wants = heirs.wants(&id);
+        let mut case = Case::new((&id, object), heirs.placement(), cause, &wants);
         case.is_adopted = entry.origin == Some(Origin::Adopted);
         if let Some(container) = live.filter(|_| is_container(&id)) {
             case.contents = contents_among(container, objects.values());
         }
         text += &match decide(&case) {
+            Verdict::HandOver(heir) => format!("\n  keep     {id}: placement {heir} gets it"),
             Verdict::Release => format!("\n  release  {id}: {}", why_released(&case)),
             _ if case.holds_data => {
                 format!("\n  delete   {id}: it holds data, which is deleted, too")
@@ -144,18 +147,14 @@ fn agreed() -> Result<bool, Failure> {
 
 async fn remove(
     member: &Member,
-    orphan: &Orphan,
+    (orphan, heirs): (&Orphan, &Heirs),
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {
-    let placement = orphan.placement.clone();
-    let placement = placement.unwrap_or_else(|| ObjectKey::cluster(""));
     let mut reported = Vec::new();
     loop {
-        let removal = member
-            .remove(&orphan.name, &placement, RemovalMode::Placement)
-            .await;
-        let wait = match removal {
+        let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, heirs);
+        let wait = match step.await.removal {
             Removal::Done | Removal::OtherPlacement => return Ok(()),
             Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => PERIOD,
             Removal::Failed(error) => return Err(unanswered(&orphan.cluster, &error).into()),
@@ -220,7 +219,11 @@ mod tests {
         let expected = "On cluster east:\n  delete   ConfigMap a\n  \
                         release  ConfigMap b: it existed before, and stays\n  delete   ConfigMap c\n  \
                         delete   AppliedWork web-work";
-        assert_eq!(announced(&orphan(entries), &Objects::new()), expected);
+        let orphan = orphan(entries);
+        assert_eq!(
+            announced(&orphan, &Objects::new(), &Heirs::none(&orphan)),
+            expected
+        );
     }
 
     #[test]
@@ -248,6 +251,10 @@ mod tests {
   delete   PersistentVolumeClaim web/a: it holds data, which is deleted, too
   release  PersistentVolumeClaim web/b: an annotation keeps it
   delete   AppliedWork web-work";
-        assert_eq!(announced(&orphan(entries), &objects), expected);
+        let orphan = orphan(entries);
+        assert_eq!(
+            announced(&orphan, &objects, &Heirs::none(&orphan)),
+            expected
+        );
     }
 }

@@ -161,3 +161,34 @@ pub fn a_typo_that_is_corrected_while_the_cluster_is_away_deletes_nothing(fleet:
     applied(fleet, "typo");
     assert_eq!(uids(fleet, "typo"), before);
 }
+
+pub fn deleting_an_orphan_hands_over_what_a_placement_wants(fleet: &mut Fleet) {
+    let before = place(fleet, "lost");
+    fleet.kill_hub();
+    fleet.kubectl(
+        "hub",
+        "patch crp lost --type=merge -p {\"metadata\":{\"finalizers\":null}}",
+    );
+    delete(fleet, "lost");
+    fleet.apply("hub", &whole("found", "lost"));
+    fleet.start_hub();
+    reports(fleet, "found", "another placement also places");
+    let hub = fleet.kubeconfig("hub").display().to_string();
+    let command = [
+        "orphans",
+        "delete",
+        "lost-work",
+        "--cluster",
+        "member-1",
+        "--yes",
+        "--kubeconfig",
+        &hub,
+    ];
+    let said = fleet.windlass(&command).unwrap();
+    assert!(
+        said.contains("PersistentVolumeClaim lost/data: placement found gets it"),
+        "{said}"
+    );
+    applied(fleet, "found");
+    assert_eq!(uids(fleet, "lost"), before);
+}

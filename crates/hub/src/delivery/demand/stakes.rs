@@ -85,7 +85,9 @@ impl FleetDemand {
             .as_ref()
             .and_then(|strategy| strategy.apply_strategy.as_ref());
         placement.metadata.deletion_timestamp.is_none()
-            && (is_own || (reaches() || has_charts()) && !EffectiveApply::of(apply).reports_diff())
+            && (is_own
+                || (reaches() || placement.metadata.namespace.is_none() && has_charts())
+                    && !EffectiveApply::of(apply).reports_diff())
     }
 
     async fn add_stakes(
@@ -123,8 +125,13 @@ impl FleetDemand {
             stake.must_confirm = is_own && assessment.cause != Cause::Evicted;
             (stake.bound, stake.picked) = (bound, self.picked(binding.as_deref(), decision));
             if is_own && stake.is_in_latest && bound == Bound::Without {
-                assessment.is_rolled_back = self.is_rolled_back(placement, id, &latest).await?;
-                stake.is_in_latest = !assessment.is_rolled_back;
+                assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
+                stake.is_in_latest = !assessment.keeps_inherited;
+            }
+            // Without the flag, the placement would select the object. So a rename must not delete it either.
+            if stake.reach == Reach::Direct && contents.is_excluded(id) {
+                assessment.keeps_inherited |= is_own;
+                stake.is_in_latest |= matches!(self.occasion, Occasion::Removal(_));
             }
             is_open |= stake.wants().is_none();
             assessment.wants.extend(match stake.wants() {

@@ -137,7 +137,12 @@ async fn found(client: &Client, live: &HubState) -> Result<Manifests, ApiError> 
     let key = picture.key();
     let found = live::select(client, &key, &picture.placement, filter, &picture.groups).await;
     let found = found.map_err(|error| ApiError::transient(error.to_string()))?;
-    let objects = found.manifests.iter().map(|m| m.object.clone()).collect();
+    let objects = found
+        .found
+        .manifests
+        .iter()
+        .map(|m| m.object.clone())
+        .collect();
     Ok(render::open(objects, &[], &live.filter).manifests)
 }
 

@@ -1,3 +1,4 @@
+use kube::ResourceExt;
 use serde_json::json;
 use windlass_api::Time;
 use windlass_api::binding::BindingState;
