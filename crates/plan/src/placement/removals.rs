@@ -109,6 +109,7 @@ fn listed(waits: &BTreeMap<&str, String>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kube_core::ResourceExt;
     use std::sync::Arc;
 
     use jiff::Timestamp;
