@@ -58,6 +58,10 @@ pub const WRITTEN: &str = "windlass.dev/written";
 pub const WORK_OBJECTS: &str = "windlass.dev/objects";
 /// On a Work: the Namespaces among its objects, separated by commas.
 pub const WORK_NAMESPACES: &str = "windlass.dev/namespaces";
+/// On a Work: the namespaces that its objects are in, separated by commas.
+pub const WORK_IN_NAMESPACES: &str = "windlass.dev/in-namespaces";
+/// On the namespace of a cluster with an agent: the Works and Namespaces that have left objects on the cluster.
+pub const LEFT_ON_CLUSTER: &str = "windlass.dev/left-on-cluster";
 /// On a Work: UID of the placement that it was written for.
 pub const PLACEMENT_UID: &str = "windlass.dev/placement-uid";
 /// On an eviction: its own UID, once the hub has read it. One that is restored from a backup has another UID.

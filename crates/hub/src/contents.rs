@@ -193,10 +193,24 @@ impl Contents {
         Some(Arc::clone(decision.catalog.get_or_init(make)))
     }
 
-    /// Whether the hub's flags keep selectors from finding an object.
-    pub(crate) fn is_excluded(&self, id: &ManifestId) -> bool {
+    /// Whether only the hub's flags keep the selectors of `placement` from finding an object that `owner` has.
+    pub(crate) async fn is_excluded(
+        &self,
+        id: &ManifestId,
+        placement: &ObjectKey,
+        owner: &ObjectKey,
+    ) -> Result<bool, ApiError> {
         let kind = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-        self.filter.is_left_out(&kind) || self.filter.passes_over(&kind, &ObjectMeta::default())
+        let is_allowed = placement.namespace.is_empty()
+            || self.filter.confinement().kind(&id.group, &id.kind).is_ok();
+        if !(is_allowed
+            && (self.filter.is_left_out(&kind)
+                || self.filter.passes_over(&kind, &ObjectMeta::default())))
+        {
+            return Ok(false);
+        }
+        let last = self.last_version(owner, id, |_, _| true).await?;
+        Ok(last.is_none_or(|last| !last.listed.is_enveloped))
     }
 
     /// The objects of a snapshot; none of them if it does not exist, or belongs to another placement.

@@ -25,6 +25,8 @@ pub(crate) struct Decision {
     /// UID and generation of the placement.
     pub of: (Option<String>, Option<i64>),
     pub selected: Selected,
+    /// Since when [`Self::selected`] has had its value for this generation.
+    pub since: Instant,
     /// What it selects, if that is known.
     pub selection: Option<Arc<Selection>>,
     /// The objects of the selection, once somebody has needed them.
@@ -80,6 +82,13 @@ impl Decisions {
             .filter(|(_, last)| hash(last) == hash(&decision))
         {
             decision.catalog = Arc::clone(&last.catalog);
+        }
+        if let Some((_, last)) = state
+            .last
+            .as_ref()
+            .filter(|(_, last)| last.of == decision.of && last.selected == decision.selected)
+        {
+            decision.since = last.since;
         }
         state.last = Some((state.running.take().unwrap_or_default(), Arc::new(decision)));
         slot.changed.notify_waiters();

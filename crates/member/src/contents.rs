@@ -25,7 +25,7 @@ struct Asker<'a> {
     work_uid: &'a str,
     /// Its placement stays on the cluster, so it still wants the objects that it owns.
     goes_on: bool,
-    /// The container may be deleted with the objects of others.
+    /// The container may be deleted with the objects of others, except those of other placements.
     may_cascade: bool,
     /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
     inside: BTreeSet<(String, String)>,
@@ -36,6 +36,7 @@ struct Asker<'a> {
 enum Weight {
     Nothing,
     Foreign,
+    Placed,
     Staying,
 }
 
@@ -74,7 +75,7 @@ impl Member {
                 .iter()
                 .map(|kind| (kind.group.clone(), kind.kind.clone())),
         );
-        let foreign = Mutex::new(None);
+        let found = Mutex::new(Contents::Nothing);
         for kind in &kinds {
             let api = match namespace {
                 Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
@@ -82,9 +83,14 @@ impl Member {
             };
             let stays = |object: &Metadata| {
                 let weight = asker.weigh(&kind.kind, object);
-                if weight == Weight::Foreign {
-                    let name = || format!("{} {}", kind.kind, place_of(object, namespace));
-                    foreign.lock().get_or_insert_with(name);
+                let name = || format!("{} {}", kind.kind, place_of(object, namespace));
+                let mut found = found.lock();
+                match (weight, &*found) {
+                    (Weight::Foreign, Contents::Nothing) => *found = Contents::Foreign(name()),
+                    (Weight::Placed, Contents::Nothing | Contents::Foreign(_)) => {
+                        *found = Contents::Placed(name());
+                    }
+                    _ => {}
                 }
                 weight == Weight::Staying
             };
@@ -94,9 +100,7 @@ impl Member {
                 Ok(None) | Err(_) => {}
             }
         }
-        Ok(foreign
-            .into_inner()
-            .map_or(Contents::Nothing, Contents::Foreign))
+        Ok(found.into_inner())
     }
 }
 
@@ -124,6 +128,8 @@ impl Asker<'_> {
             Weight::Nothing
         } else if is_alive && is_kept {
             Weight::Staying
+        } else if owners.iter().any(|owner| owner.kind == OWNER_KIND) {
+            Weight::Placed
         } else if self.may_cascade {
             Weight::Nothing
         } else if is_alive && owners.is_empty() && is_claim_of_a_set(kind, &object.name_any()) {
@@ -297,7 +303,7 @@ mod tests {
 
     #[test]
     fn objects_that_would_be_missed_keep_their_namespace() {
-        use Weight::{Foreign, Nothing, Staying};
+        use Weight::{Foreign, Nothing, Placed, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
@@ -342,7 +348,7 @@ mod tests {
                 "ConfigMap",
                 "theirs",
                 owned("g/v1", OWNER_KIND, "them"),
-                [Foreign, Nothing, Foreign],
+                [Placed; 3],
             ),
             (
                 "Pod",

@@ -383,7 +383,7 @@ impl Member {
                 return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
             }
             // No watch reports the end of these.
-            Verdict::Hold(hold @ (Hold::Contents(_) | Hold::Undecided(_))) => {
+            Verdict::Hold(hold @ (Hold::Contents(_) | Hold::Placed(_) | Hold::Undecided(_))) => {
                 let problem = Problem {
                     reason: ManifestReason::Failed,
                     message: hold.explain(id),

@@ -14,6 +14,7 @@ use crate::selection::rules::ApiFilter;
 /// One object of a [`Catalog`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Listed {
     /// The placement is allowed to place it.
     pub is_allowed: bool,
@@ -21,6 +22,8 @@ pub struct Listed {
     pub is_kept: bool,
     /// Deleting it may delete data.
     pub holds_data: bool,
+    /// It is in an envelope.
+    pub is_enveloped: bool,
     /// The start of the UID of the hub's object.
     pub source_uid: Option<String>,
 }
@@ -63,6 +66,7 @@ impl Catalog {
                 is_allowed: manifest.problem.is_none() && !is_refused,
                 is_kept: is_kept(object),
                 holds_data: holds_data(id, object),
+                is_enveloped: manifest.envelope.is_some(),
                 source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
             });
         }

@@ -48,7 +48,10 @@ pub fn reach(placement: &Placement, id: &ManifestId) -> Reach {
             } else {
                 id.namespace.as_ref().filter(|_| is_whole)
             };
-            match (namespace, name_of(term)) {
+            match (
+                namespace.filter(|_| placement.metadata.namespace.is_none()),
+                name_of(term),
+            ) {
                 (Some(namespace), Some(name)) if namespace == name => Reach::Direct,
                 (Some(_), None) => Reach::Indirect,
                 _ => Reach::No,
@@ -120,6 +123,7 @@ pub enum Picked {
 /// What is known about one placement, one object and one cluster.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Stake {
     /// Whether the selectors can match the object.
     pub reach: Reach,
@@ -129,6 +133,8 @@ pub struct Stake {
     pub is_in_latest: bool,
     /// Nothing was decided for the current spec yet.
     pub is_new: bool,
+    /// Its selection has only just begun to fail, so the next attempt may succeed.
+    pub has_just_failed: bool,
     /// The placement has the object now, and it is its own earlier decision that removes it.
     pub must_confirm: bool,
     /// The binding.
@@ -153,7 +159,9 @@ impl Stake {
             Selected::Pending => true,
             Selected::Invalid => self.must_confirm,
             Selected::Failing => {
-                self.must_confirm || self.reach == Reach::Direct && (self.is_new || is_picked)
+                self.must_confirm
+                    || self.is_new && self.has_just_failed
+                    || self.reach == Reach::Direct && (self.is_new || is_picked)
             }
         };
         let may_pick = self.is_in_latest && self.picked == Picked::Later;
@@ -216,6 +224,7 @@ mod tests {
                 json!([term("ResourceEnvelope", "e", None)]),
                 [No, Indirect, No],
             ),
+            ("shop", json!([term("Namespace", "other", None)]), [No; 3]),
             ("shop", json!([term("Secret", "s", None)]), [No, Direct, No]),
             (
                 "shop",
@@ -263,6 +272,18 @@ mod tests {
             };
             assert_eq!(stake.wants(), expected, "{stake:?}");
         }
+    }
+
+    #[test]
+    fn a_new_placement_gets_time_to_retry() {
+        let stake = Stake {
+            reach: Reach::Indirect,
+            selected: Selected::Failing,
+            is_new: true,
+            has_just_failed: true,
+            ..Stake::default()
+        };
+        assert_eq!(stake.wants(), None);
     }
 
     #[test]

@@ -7,11 +7,12 @@
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy};
+use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
 use windlass_render::deletion::Cause;
+use windlass_status::defaults::rollout_type;
 
 /// Whether a strategy keeps the placed objects when the placement is deleted.
 #[must_use]
@@ -32,6 +33,15 @@ pub fn abandons(placement: &Placement) -> bool {
     wants_abandon(placement.spec.strategy.as_ref())
         || finalizers::has(placement, ORPHAN)
         || noted.is_some_and(|value| value == labels::ABANDON)
+}
+
+/// Records on a placement that it was deleted with `--cascade=orphan`.
+pub fn note_orphaning(placement: &mut Placement) {
+    let note = (
+        labels::DELETE_STRATEGY.to_owned(),
+        labels::ABANDON.to_owned(),
+    );
+    placement.annotations_mut().extend([note]);
 }
 
 /// Why the objects of a deleted binding are deleted.
@@ -96,6 +106,7 @@ pub enum Unproven {
 /// | leaves | | | Leave |
 /// | stays | | being deleted, confirmed | Placement or Abandon, according to its deleteStrategy and `--cascade` |
 /// | stays | | being deleted | undecided |
+/// | stays | Unscheduled, before its first update run | exists | Abandon: what it has inherited changes only with a run |
 /// | stays | Unscheduled | exists | Placement: the cluster is no longer selected |
 /// | stays | Unscheduled | does not exist | Placement or Abandon, as recorded on the binding |
 /// | stays | records Abandon | does not exist | Abandon |
@@ -129,7 +140,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
                 Fate::Undecided
             }
         }
-        Some(_) if given_up => removed(false),
+        Some(placement) if given_up => removed(awaits_first_run(placement, binding)),
         Some(_) => Fate::Kept(Unproven::Selected),
         None => {
             let noted = binding.annotations().get(labels::DELETE_STRATEGY);
@@ -141,6 +152,12 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
             }
         }
     }
+}
+
+fn awaits_first_run(placement: &Placement, binding: &Binding) -> bool {
+    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
+        && binding.spec.resource_snapshot_name.is_empty()
+        && !binding.annotations().contains_key(labels::EVICTED)
 }
 
 /// Whether the hub knows that somebody deleted a placement that is being deleted.

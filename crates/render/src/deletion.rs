@@ -17,7 +17,7 @@
 //! | may be wanted by a placement that has not decided yet | hold |
 //! | is protected from this cause | hold |
 //! | is dropped by a version that is not applied yet | hold |
-//! | is a ConfigMap, Secret or claim that is dropped by a version whose workloads are not available yet | hold |
+//! | holds data, or is a ConfigMap or Secret, and is dropped by a version whose workloads are not available yet | hold |
 //! | must outlive objects that are not deleted yet | hold |
 //! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
 //! | is a Namespace or CRD with objects that must stay | release |
@@ -136,6 +136,8 @@ pub enum Contents {
     Staying,
     /// This object of somebody else, as kind and name.
     Foreign(String),
+    /// This object of another placement.
+    Placed(String),
 }
 
 /// Everything that the decision about one object depends on.
@@ -278,6 +280,8 @@ pub enum Hold {
     Dependents,
     /// It contains this object of somebody else.
     Contents(String),
+    /// It contains this object of another placement.
+    Placed(String),
 }
 
 impl Hold {
@@ -302,6 +306,10 @@ impl Hold {
                 format!("{id}, which stays until the workloads of the new version are available")
             }
             Self::Dependents => format!("{id}, which is deleted after the objects that need it"),
+            Self::Placed(what) => format!(
+                "{id}, which holds {what} that this placement did not create but another one places; to finish, let \
+                 another placement select {id}, or delete the other placement, with its data"
+            ),
             Self::Contents(what) => format!(
                 "{id}, which holds {what} that this placement did not create; move it, or delete it if its data is \
                  not needed; to delete {id} with all data in it, annotate it with {}=true",
@@ -385,7 +393,10 @@ fn too_early(case: &Case<'_>, cause: Cause) -> Option<Hold> {
         Some(Hold::Protected)
     } else if cause.is_pruning() && case.rollout == Rollout::Applying {
         Some(Hold::NotApplied)
-    } else if cause.is_pruning() && case.rollout == Rollout::Applied && is_mounted(case.id) {
+    } else if cause.is_pruning()
+        && case.rollout == Rollout::Applied
+        && (case.holds_data || is_mounted(case.id))
+    {
         Some(Hold::NotAvailable)
     } else {
         case.has_dependents.then_some(Hold::Dependents)
@@ -398,6 +409,7 @@ fn for_contents(case: &Case<'_>) -> Option<Verdict> {
         Contents::Unknown => Some(Verdict::Inspect),
         Contents::Staying => Some(Verdict::Release),
         Contents::Foreign(what) => Some(Verdict::Hold(Hold::Contents(what.clone()))),
+        Contents::Placed(what) => Some(Verdict::Hold(Hold::Placed(what.clone()))),
         Contents::Nothing => None,
     }
 }
@@ -441,11 +453,7 @@ pub fn is_container(id: &ManifestId) -> bool {
 
 /// Whether the Pods of an earlier version may still need an object.
 fn is_mounted(id: &ManifestId) -> bool {
-    id.group.is_empty()
-        && matches!(
-            id.kind.as_str(),
-            "ConfigMap" | "Secret" | "PersistentVolumeClaim" | "PersistentVolume"
-        )
+    id.group.is_empty() && matches!(id.kind.as_str(), "ConfigMap" | "Secret")
 }
 
 /// Whether the availability of an object shows that the Pods of the earlier version are gone. Custom resources count,

@@ -32,6 +32,7 @@ pub(crate) fn tests() -> Vec<Group> {
         trouble::an_endless_render_ends_at_the_time_limit after [an_endless_render_is_reported_as_reconciling],
         late::what_takes_too_long_says_so_and_goes_on,
         bounds::a_placement_of_the_users_own,
+        bounds::two_addons_share_a_namespace,
         bounds::what_is_not_its_own_is_left_alone,
         bounds::edited_envelopes_are_restored,
         bounds::a_lost_status_takes_nothing_away,

@@ -60,7 +60,7 @@ pub(crate) fn tests() -> Vec<Group> {
         scenarios! { set_up;
             what_the_hubs_controllers_make_stays_there,
             text_arrives_unchanged,
-            a_namespace_waits_for_the_members_own_claim after [what_the_hubs_controllers_make_stays_there],
+            a_namespace_stays_with_the_members_own_claim after [what_the_hubs_controllers_make_stays_there],
         }.build(),
     ]
 }
@@ -156,11 +156,9 @@ fn text_arrives_unchanged(fleet: &Fleet) {
 }
 
 /// The claim has data of the member's own.
-fn a_namespace_waits_for_the_members_own_claim(fleet: &Fleet) {
-    fleet.kubectl("hub", "delete crp own --wait=false");
-    eventually("the Namespace waits for the claim", || {
-        condition(fleet, "own", "Deleting", "message").contains("data-db-0")
-    });
-    fleet.kubectl(MEMBER, "delete pvc data-db-0 -n own --wait=false");
-    fleet.kubectl("hub", "wait --for=delete crp/own --timeout=60s");
+fn a_namespace_stays_with_the_members_own_claim(fleet: &Fleet) {
+    fleet.kubectl("hub", "delete crp own --timeout=60s");
+    let path = "{.metadata.name}{.metadata.deletionTimestamp}";
+    assert_eq!(fleet.get(MEMBER, "pvc data-db-0 -n own", path), "data-db-0");
+    assert_eq!(fleet.get(MEMBER, "ns own", path), "own");
 }

@@ -94,9 +94,15 @@ fn is_expected(change: &str) -> bool {
     let kind = name.split(' ').next().unwrap();
     name.contains("fleet-system")
         || paths.split(", ").all(|path| match kind {
-            "Work" => ["written", "placement-uid"]
-                .iter()
-                .any(|mark| path == format!("/metadata/annotations/windlass.dev/{mark}")),
+            "Work" => [
+                "written",
+                "placement-uid",
+                "objects",
+                "namespaces",
+                "in-namespaces",
+            ]
+            .iter()
+            .any(|mark| path == format!("/metadata/annotations/windlass.dev/{mark}")),
             "ClusterResourceSnapshot" | "ResourceSnapshot" => {
                 path == "/metadata/annotations/windlass.dev/rolled-out"
             }

@@ -22,6 +22,7 @@ pub(crate) fn tests() -> Vec<Group> {
         hand_over::deleting_an_orphan_hands_over_what_a_placement_wants,
         staying::the_claim_of_a_stateful_set_blocks_neither_a_drain_nor_the_return,
         staying::a_new_uid_on_the_hub_recreates_nothing,
+        staying::a_bound_claim_grows_through_an_override,
         staying::old_objects_stay_while_the_cluster_refuses_the_new_ones,
         staying::a_config_map_stays_until_the_new_workload_is_available,
         staying::cascade_orphan_leaves_the_app,

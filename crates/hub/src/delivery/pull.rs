@@ -121,19 +121,24 @@ impl Delivery {
         let works = self.pull.ending(cluster, of, what);
         if what == Removing::WorkOnly {
             self.pull.abandon_all(&works).await?;
-        // The deletion of a Work can't be undone, and somebody may change their mind while the cluster is away.
+        // While the cluster is away, somebody may still create a placement that wants the objects.
         } else if mode == RemovalMode::Purge || !self.members.is_silent(cluster) {
-            let occasion = Occasion::Removal(removal::cause(mode, live, binding));
+            let cause = removal::cause(mode, live, binding);
+            let occasion = Occasion::Removal(cause);
             let demand = self.demand(Arc::new(binding.clone()), occasion);
             let verdicts = self
-                .end_works(&self.pull.carried(&works).await?, &*demand)
+                .end_works(
+                    (cluster, cause),
+                    &self.pull.carried(&works).await?,
+                    &*demand,
+                )
                 .await?;
             if let Some((id, hold)) = verdicts.holds.first() {
                 let message = format!("removing; waiting for {}", hold.explain(id));
                 let next = self
                     .removing(binding, RemovalWait::Blocked(message))
                     .await?;
-                return Ok(next.sooner(verdicts.retry));
+                return Ok(verdicts.retry.map_or(next, |_| Next::Backoff(None)));
             }
             if !verdicts.staying.is_empty() {
                 self.wake_sharers(cluster, &placement);

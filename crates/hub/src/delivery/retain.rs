@@ -1,26 +1,29 @@
 //! Deletions on a cluster with an agent. The same function decides as in push mode; the hub then drops the manifest
 //! from its Work, or keeps it there ([`windlass_plan::works::retain`]).
 //!
-//! An agent can't hand an object over. But it lets a Work take over what belongs to a Work that no longer exists. So
-//! when a placement leaves a cluster, each Work first shrinks to the objects that stay, and is then deleted without
-//! its objects.
+//! An agent can't hand an object over. But it lets a Work take over what belongs to a Work that no longer exists, so
+//! that happens when a placement leaves the cluster ([`crate::pull::end`]).
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use windlass_api::ObjectKey;
+use kube::ResourceExt;
+use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_member::demand::Demand;
+use windlass_plan::placement::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
 use windlass_render::deletion::{
-    Case, Contents, Hold, Permit, Rollout, Verdict, decide, is_container,
+    Case, Cause, Contents, Hold, Permit, Rollout, Verdict, decide, is_container,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::{Delivery, parent};
 use crate::caches::BY_CLUSTER;
 use crate::pull::deliver::{Vetted, only_compares};
+use crate::pull::end::Ending;
+use crate::pull::left::Left;
 
 /// When to decide again about an object that another placement wants, or may want.
 const AGAIN: Duration = Duration::from_secs(60);
@@ -33,6 +36,8 @@ pub(super) struct Verdicts {
     pub permits: Vec<Permit>,
     /// The manifests that must not be dropped.
     pub staying: Vec<Arc<Manifest>>,
+    /// Those of them that stay for good, without a placement.
+    pub kept: Vec<ManifestId>,
     /// Why some of them stay only for now.
     pub holds: Vec<(ManifestId, Hold)>,
     /// Those that stay for good or for long, with the reason.
@@ -41,15 +46,16 @@ pub(super) struct Verdicts {
     pub retry: Option<Duration>,
 }
 
-impl Verdicts {
-    /// Decides about the manifests. `desired` are those that the placement still places.
-    pub async fn of(
-        demand: &dyn Demand,
+impl Delivery {
+    /// Decides about manifests. `desired` are those that the placement still places.
+    async fn verdicts(
+        &self,
+        (cluster, demand): (&str, &dyn Demand),
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
         rollout: Rollout,
-    ) -> Self {
-        let mut verdicts = Self::default();
+    ) -> Verdicts {
+        let mut verdicts = Verdicts::default();
         if dropped.is_empty() {
             return verdicts;
         }
@@ -67,6 +73,9 @@ impl Verdicts {
                 case.contents =
                     retain::contents(manifest, verdicts.staying.iter().chain(desired), dropped);
             }
+            if manifest.id.kind == "Namespace" && case.contents == Contents::Nothing {
+                case.contents = self.others_in(&manifest.id.name, cluster, demand.placement());
+            }
             let verdict = decide(&case);
             let must_be_marked = verdict == Verdict::Release && case.contents == Contents::Staying;
             verdicts.add(
@@ -81,6 +90,21 @@ impl Verdicts {
         verdicts
     }
 
+    /// What other placements have, or have left, in a namespace.
+    fn others_in(&self, namespace: &str, cluster: &str, placement: &ObjectKey) -> Contents {
+        let caches = self.pull.caches();
+        if Left::on(caches, cluster).has_namespace(namespace) {
+            return Contents::Staying;
+        }
+        let works = caches.works.in_namespace(&names::member_namespace(cluster));
+        let work = retain::inhabitant(&works, placement, namespace);
+        work.map_or(Contents::Nothing, |work| {
+            Contents::Placed(format!("objects of Work {}", work.name_any()))
+        })
+    }
+}
+
+impl Verdicts {
     fn add(&mut self, manifest: Arc<Manifest>, verdict: Verdict) {
         let id = manifest.id.clone();
         let (why, retry) = match verdict {
@@ -99,19 +123,22 @@ impl Verdicts {
                 );
                 let retry = match hold {
                     Hold::Undecided(_) => Some(SOON),
-                    Hold::Wanted => Some(AGAIN),
+                    Hold::Wanted | Hold::Placed(_) => Some(AGAIN),
                     _ => None,
                 };
                 let why = (!is_routine).then(|| hold.explain(&id));
                 self.holds.push((id.clone(), hold));
                 (why, retry)
             }
-            _ => (
-                Some(format!(
-                    "{id}, which is kept; it stays in its Work, or the agent would delete it"
-                )),
-                None,
-            ),
+            _ => {
+                self.kept.push(id.clone());
+                (
+                    Some(format!(
+                        "{id}, which is kept; it stays in its Work, or the agent would delete it"
+                    )),
+                    None,
+                )
+            }
         };
         self.leftovers.extend(why.map(|why| (id, why)));
         self.retry = self.retry.into_iter().chain(retry).min();
@@ -130,8 +157,20 @@ impl Delivery {
         let caches = self.pull.caches();
         let own = caches.works_of(cluster, &desired.placement);
         let namespace = desired.namespace.clone();
-        let shared =
-            retain::leave_shared(&mut desired, &own, || caches.works.in_namespace(&namespace));
+        let all = || caches.works.in_namespace(&namespace);
+        let selects = |placement: &ObjectKey, name: &str| {
+            self.world
+                .placements
+                .get(placement)
+                .is_some_and(|placement| {
+                    let mut selected = selected_before(&placement).iter();
+                    selected.any(|object| object.kind == "Namespace" && object.name == name)
+                })
+        };
+        let shared = match only_compares(&desired) {
+            true => Vec::new(),
+            false => retain::leave_shared(&mut desired, &own, all, selects),
+        };
         let plan = self.pull.plan(cluster, &desired);
         let carried = match plan.kept {
             None => self.pull.carried(&retain::losing(&desired, &plan)).await?,
@@ -155,7 +194,9 @@ impl Delivery {
                 .iter()
                 .flat_map(|group| group.manifests.clone())
                 .collect();
-            verdicts = Verdicts::of(demand, &dropped, &placed, rollout).await;
+            verdicts = self
+                .verdicts((cluster, demand), &dropped, &placed, rollout)
+                .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
         if !shared.is_empty() {
@@ -165,10 +206,10 @@ impl Delivery {
         Ok((Vetted { desired, permits }, verdicts))
     }
 
-    /// Deletes the objects of some Works that may be deleted, and the Works. Returns the verdicts; if they contain a
-    /// hold, nothing was changed.
+    /// Deletes the objects of some Works that may be deleted, and the Works. Returns the verdicts.
     pub(super) async fn end_works(
         &self,
+        (cluster, cause): (&str, Cause),
         carried: &[Carried],
         demand: &dyn Demand,
     ) -> Result<Verdicts, ApiError> {
@@ -177,10 +218,26 @@ impl Delivery {
             .filter(|manifest| manifest.problem.is_none())
             .cloned()
             .collect();
-        let verdicts = Verdicts::of(demand, &all, &[], Rollout::Available).await;
-        if verdicts.holds.is_empty() {
-            self.pull
-                .end(carried, &verdicts.staying, &verdicts.permits)
+        let verdicts = self
+            .verdicts((cluster, demand), &all, &[], Rollout::Available)
+            .await;
+        // Objects are deleted while their Namespace waits, or two placements could wait for each other.
+        let waits_for_others = |hold: &Hold| matches!(hold, Hold::Placed(_) | Hold::Dependents);
+        if verdicts
+            .holds
+            .iter()
+            .all(|(_, hold)| waits_for_others(hold))
+        {
+            let ending = Ending {
+                cluster,
+                cause,
+                permits: &verdicts.permits,
+                staying: &verdicts.staying,
+                kept: &verdicts.kept,
+                held: verdicts.holds.iter().map(|(id, _)| id).collect(),
+            };
+            ending
+                .step((self.pull.caches(), &self.writer), carried)
                 .await?;
             report_deletions(demand, &verdicts.permits);
         }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_cluster::clock;
 use windlass_plan::demand::Selected;
 use windlass_plan::placement::picture::Writes;
 use windlass_plan::placement::plan::{PlacementPlan, ineligible};
@@ -57,6 +58,7 @@ fn failed(placement: &Placement) -> Decision {
     Decision {
         of: (placement.uid(), placement.metadata.generation),
         selected: Selected::Failing,
+        since: clock::monotonic(),
         selection: None,
         catalog: Arc::default(),
         is_new: true,

@@ -62,6 +62,7 @@ impl Actor {
         }
         if is_protected(placement) && !bindings.is_empty() {
             self.let_leave(&key).await?;
+            let placement = &self.note_orphaning(placement).await?;
             let held = self.report_wait_reason(placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
@@ -113,11 +114,19 @@ impl Actor {
         }
         removal::confirm(&mut changed);
         if self.is_orphaning(placement).await? {
-            let note = (
-                labels::DELETE_STRATEGY.to_owned(),
-                labels::ABANDON.to_owned(),
-            );
-            changed.annotations_mut().extend([note]);
+            removal::note_orphaning(&mut changed);
+        }
+        let live = self.writer.replace(&changed).await?;
+        self.world.placements.observe(live.clone());
+        Ok(live)
+    }
+
+    /// Records `--cascade=orphan` on a placement whose deletion is held, so that its status says what would happen.
+    async fn note_orphaning(&self, placement: &Placement) -> Result<Placement, ApiError> {
+        let mut changed = placement.clone();
+        removal::note_orphaning(&mut changed);
+        if changed.metadata == placement.metadata || !self.is_orphaning(placement).await? {
+            return Ok(placement.clone());
         }
         let live = self.writer.replace(&changed).await?;
         self.world.placements.observe(live.clone());

@@ -8,15 +8,17 @@ pub mod actor;
 pub mod copy;
 pub mod debounce;
 mod decision;
-pub mod deleted_overrides;
-mod deletion;
+mod deleted_overrides;
+pub mod deletion;
 pub mod evictions;
 #[cfg(test)]
 mod held_test;
 mod missing;
 mod overrides;
 mod picture;
-pub mod reconcile;
+/// Empty: protection is in [`windlass_plan::placement::protection`]. Programs may still name this module.
+pub mod protection {}
+mod reconcile;
 mod runs;
 pub mod snapshot_marks;
 mod state;

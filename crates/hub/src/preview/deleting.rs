@@ -8,7 +8,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
-use windlass_api::scoped::{Binding, Placement};
+use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{Condition, Time, labels};
 use windlass_plan::placement::waiting::{wait_reason, waiting};
@@ -88,7 +88,7 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
     let foreign = foreign.filter(|finalizer| !ours.contains(&finalizer.as_str()));
     Some(Deleting {
         since,
-        delete_strategy: if abandons(placement) {
+        delete_strategy: if removal::abandons(placement) {
             DeletePropagationPolicy::Abandon
         } else {
             DeletePropagationPolicy::Delete
@@ -97,15 +97,6 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
         clusters,
         finalizers: foreign.cloned().collect(),
     })
-}
-
-/// Whether the deletion of a placement leaves its objects on the clusters. `kubectl delete --cascade=orphan` adds a
-/// finalizer, and the hub then records it in an annotation.
-pub(super) fn abandons(placement: &Placement) -> bool {
-    let recorded = placement.annotations().get(labels::DELETE_STRATEGY);
-    removal::wants_abandon(placement.spec.strategy.as_ref())
-        || recorded.is_some_and(|value| value == labels::ABANDON)
-        || placement.finalizers().iter().any(|name| name == "orphan")
 }
 
 fn leaving(
@@ -120,7 +111,7 @@ fn leaving(
         None => Outcome::Nothing,
         Some(member) => match removal::fate(member, Some(&live.picture.placement), binding) {
             Fate::Removed(RemovalMode::Placement | RemovalMode::Purge) => Outcome::Removed,
-            Fate::Undecided if !abandons(&live.picture.placement) => Outcome::Removed,
+            Fate::Undecided if !removal::abandons(&live.picture.placement) => Outcome::Removed,
             Fate::Removed(_) | Fate::Kept(_) | Fate::Undecided => Outcome::Left,
         },
     };

@@ -21,7 +21,8 @@ use windlass_api::{ObjectKey, labels};
 use windlass_plan::identifier::identifier_of;
 use windlass_plan::placement::protection::level;
 use windlass_render::deletion::{
-    Case, Cause, Contents, Hold, Verdict, Want, decide, holds_data, is_container, is_kept,
+    Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
+    is_kept,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -173,11 +174,11 @@ fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity
 fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests)]) -> Contents {
     let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
     match contents_among(container, dropped) {
-        Contents::Nothing if !allows_cascade(container) => {
+        Contents::Nothing => {
             let mut wanted = wanted.iter().flat_map(|(_, manifests)| manifests.iter());
             let inside = wanted.find(|manifest| contains(container, &manifest.id));
             inside.map_or(Contents::Nothing, |manifest| {
-                Contents::Foreign(manifest.id.to_string())
+                Contents::Placed(manifest.id.to_string())
             })
         }
         known => known,
@@ -191,9 +192,10 @@ pub fn contents_among<'a>(
     mut dropped: impl Iterator<Item = &'a Manifest>,
 ) -> Contents {
     let stays = |inner: &Manifest| {
-        contains(container, &inner.id) && (is_kept(&inner.object) || leaves_claims(inner))
+        contains(container, &inner.id)
+            && (is_kept(&inner.object) || leaves_claims(inner) && !allows_cascade(container))
     };
-    match !allows_cascade(container) && dropped.any(stays) {
+    match dropped.any(stays) {
         true => Contents::Staying,
         false => Contents::Nothing,
     }
@@ -229,7 +231,7 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
             (Action::HandOver, Some(format!("placement {heir} wants it")))
         }
         (Verdict::Release, _) => (Action::Keep, Some(why_released(case).to_owned())),
-        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, case.id))),
+        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, case))),
         _ => (Action::Delete, None),
     };
     let (cause, why) = words(dropped.cause);
@@ -280,12 +282,15 @@ pub fn why_released(case: &Case<'_>) -> &'static str {
     }
 }
 
-fn why_held(hold: &Hold, id: &ManifestId) -> String {
+fn why_held(hold: &Hold, case: &Case<'_>) -> String {
     match hold {
-        // A placement wants an object that it drops only if protection keeps that in the selection.
+        // A placement wants an object that it drops only if that is held in its selection.
+        Hold::Wanted if case.protection == Protection::Off => {
+            "nobody asked for its deletion; see the condition DeletionHeld".to_owned()
+        }
         Hold::Protected | Hold::Wanted => "the placement is protected".to_owned(),
         Hold::Immutable => "the hub reports such a conflict, and deletes nothing".to_owned(),
-        Hold::Contents(what) => format!("it contains {what}, which is still placed"),
-        other => other.explain(id),
+        Hold::Placed(what) => format!("it contains {what}, which is still placed"),
+        other => other.explain(case.id),
     }
 }

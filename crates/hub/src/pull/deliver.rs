@@ -1,6 +1,6 @@
 //! Writes Works, and reads their reports.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,16 +9,14 @@ use dashmap::DashMap;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
-use windlass_api::pull::{Work, WorkloadTemplate};
-use windlass_api::raw::RawObject;
+use windlass_api::pull::Work;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::meta::{WorkMeta, is_current};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
-use windlass_plan::works::retain::{Carried, is_reported};
+use windlass_plan::works::retain::Carried;
 use windlass_render::deletion::Permit;
-use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
 use super::abandon::abandon;
@@ -333,75 +331,6 @@ impl Pull {
             }
         }
         Ok(all)
-    }
-
-    /// Takes the next step of ending Works. Only the objects with a permit are deleted. `staying` has the last form of
-    /// the others.
-    pub(crate) async fn end(
-        &self,
-        carried: &[Carried],
-        staying: &[Arc<Manifest>],
-        permits: &[Permit],
-    ) -> Result<(), ApiError> {
-        let permitted: HashSet<&ManifestId> = permits.iter().map(Permit::id).collect();
-        let last = |manifest: &Arc<Manifest>| {
-            Arc::clone(
-                staying
-                    .iter()
-                    .find(|last| last.id == manifest.id)
-                    .unwrap_or(manifest),
-            )
-        };
-        let mut empty = Vec::new();
-        for Carried {
-            work, manifests, ..
-        } in carried
-        {
-            let left = manifests
-                .iter()
-                .filter(|manifest| manifest.problem.is_none() && !permitted.contains(&manifest.id));
-            let left: Vec<Arc<Manifest>> = left.map(last).collect();
-            if left.is_empty() {
-                empty.push(work);
-            } else if !left
-                .iter()
-                .map(|m| m.digest)
-                .eq(manifests.iter().map(|m| m.digest))
-            {
-                self.shrink(work, &left).await?;
-            } else if is_reported(work) {
-                abandon(&self.writer, &self.caches, work).await?;
-            }
-        }
-        // These come last: their objects may be the reason why others stay, which the shrunk Works now record.
-        for work in empty {
-            self.delete(work).await?;
-        }
-        Ok(())
-    }
-
-    async fn shrink(&self, work: &WorkMeta, left: &[Arc<Manifest>]) -> Result<(), ApiError> {
-        let live = self
-            .writer
-            .get::<Work>(work.namespace().as_deref(), &work.name_any())
-            .await?;
-        let is_same = |live: &Work| {
-            (&live.metadata.uid, live.metadata.generation)
-                == (&work.metadata.uid, work.metadata.generation)
-        };
-        let mut live = live
-            .filter(is_same)
-            .ok_or_else(|| ApiError::Conflict(format!("Work {} has changed", work.name_any())))?;
-        let manifests = Some(
-            left.iter()
-                .map(|manifest| RawObject(manifest.object.clone()))
-                .collect(),
-        );
-        live.spec.workload = Some(WorkloadTemplate { manifests });
-        self.caches
-            .works
-            .observe(self.writer.replace(&live).await?.into());
-        Ok(())
     }
 
     /// Deletes Works without their objects.

@@ -7,6 +7,8 @@
 
 pub mod abandon;
 pub mod deliver;
+pub(crate) mod end;
+pub(crate) mod left;
 pub(crate) mod withheld;
 
 pub use crate::caches::works::PullCaches;

@@ -73,7 +73,7 @@ pub(super) fn held_clusters(placement: &Placement, bindings: &[Arc<Binding>]) ->
     (!held.is_empty()).then(|| {
         format!(
             "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
-             resources there with all their data, evict the clusters or set the annotation {} to true",
+             resources there with all their data, set the annotation {} to true",
             some_of(held.into_iter()),
             labels::DELETION_PROTECTION
         )

@@ -21,7 +21,15 @@ const NAMED: usize = 5;
 const REMOVING: &str = "removing";
 
 /// Why the deletion of a protected placement does not continue.
-fn held(bindings: &[Arc<Binding>]) -> String {
+fn held(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
+    if removal::abandons(placement) {
+        return format!(
+            "Protected: the placed resources stay on {} cluster(s). To finish the deletion, remove the annotation {}. \
+             The resources then keep running without a placement",
+            bindings.len(),
+            labels::DELETION_PROTECTION
+        );
+    }
     format!(
         "Protected: the placed resources stay on {} cluster(s). To delete them there, with any data in them, remove \
          the annotation {}. To keep them running without a placement, first set \
@@ -38,7 +46,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
             type_: placement_deleting(Scope::of(placement)),
             status: Status::True,
             reason: DELETION_PROTECTED,
-            message: held(bindings),
+            message: held(placement, bindings),
             observed_generation: placement.metadata.generation,
         };
     }

@@ -28,7 +28,7 @@ pub struct WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 10] = [
+const READ: [&str; 11] = [
     labels::PARENT_BINDING,
     labels::PARENT_PLACEMENT,
     labels::PARENT_NAMESPACE,
@@ -39,6 +39,7 @@ const READ: [&str; 10] = [
     labels::PLACEMENT_UID,
     labels::WORK_OBJECTS,
     labels::WORK_NAMESPACES,
+    labels::WORK_IN_NAMESPACES,
 ];
 /// Labels and annotations that only others read. The hub sets them with every write.
 const UNREAD: [&str; 4] = [

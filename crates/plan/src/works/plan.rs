@@ -384,9 +384,18 @@ fn annotations_of(
     group: &Group,
     written: String,
 ) -> BTreeMap<String, String> {
-    let ids = group.manifests.iter().map(|manifest| &manifest.id);
-    let namespaces = ids.filter(|id| id.kind == "Namespace" && id.group.is_empty());
+    // A Work that only compares creates nothing.
+    let applies = !EffectiveApply::of(desired.strategy.as_ref()).reports_diff();
+    let ids = || {
+        group
+            .manifests
+            .iter()
+            .filter(|_| applies)
+            .map(|manifest| &manifest.id)
+    };
+    let namespaces = ids().filter(|id| id.kind == "Namespace" && id.group.is_empty());
     let namespaces: Vec<&str> = namespaces.map(|id| id.name.as_str()).collect();
+    let within: BTreeSet<&str> = ids().filter_map(|id| id.namespace.as_deref()).collect();
     [
         (labels::PARENT_SNAPSHOT_NAME, desired.snapshot.clone()),
         (
@@ -399,6 +408,7 @@ fn annotations_of(
         ),
         (labels::WRITTEN, written),
         (labels::WORK_OBJECTS, objects_of(group)),
+        (labels::WORK_IN_NAMESPACES, Vec::from_iter(within).join(",")),
         (labels::WORK_NAMESPACES, namespaces.join(",")),
         (labels::PLACEMENT_UID, desired.placement_uid.clone()),
     ]

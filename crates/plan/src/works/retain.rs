@@ -5,6 +5,7 @@
 //! |---|---|
 //! | moves to another part or envelope of the placement | keeps it, in its new form |
 //! | is dropped, but may not be deleted | keeps it, in its last form |
+//! | is the last one of a Work | is emptied first, and deleted after the agent has seen that: a deletion can't be undone |
 //! | is a Namespace that the Work of another placement contains | does not get it, because the agent would refuse it |
 
 use std::collections::{HashMap, HashSet};
@@ -15,7 +16,7 @@ use serde_json::json;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
-use windlass_api::{labels, names};
+use windlass_api::{ObjectKey, labels, names};
 use windlass_render::deletion::{Contents, Rollout, holds_data, is_workload};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
@@ -116,7 +117,7 @@ pub fn with(
                 None => kept.extend(staying.remove(&id).cloned()),
             }
         }
-        if kept.is_empty() {
+        if kept.is_empty() && (own.is_some() || manifests.is_empty() && is_reported(work)) {
             continue;
         }
         let at = own.unwrap_or_else(|| {
@@ -138,8 +139,13 @@ pub fn with(
                 .unwrap_or(usize::MAX)
         });
     }
-    if next.groups.iter().any(|group| !group.manifests.is_empty()) {
-        next.groups.retain(|group| !group.manifests.is_empty());
+    // No Work is created for objects that all stay where they are.
+    for item in plan.items.iter().rev() {
+        let is_emptied = next.groups[item.group].manifests.is_empty()
+            && !desired.groups[item.group].manifests.is_empty();
+        if is_emptied && matches!(item.act, Act::Create) {
+            next.groups.remove(item.group);
+        }
     }
     next
 }
@@ -287,24 +293,50 @@ pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
     Arc::new(Manifest::of_snapshot(object))
 }
 
+/// The Work of another placement that has objects in a namespace.
+#[must_use]
+pub fn inhabitant<'a>(
+    works: &'a [Arc<WorkMeta>],
+    placement: &ObjectKey,
+    namespace: &str,
+) -> Option<&'a Arc<WorkMeta>> {
+    works.iter().find(|work| {
+        // Earlier versions did not record this.
+        let within = work
+            .mark(labels::WORK_IN_NAMESPACES)
+            .or(work.mark(labels::PARENT_NAMESPACE));
+        within
+            .unwrap_or_default()
+            .split(',')
+            .any(|name| name == namespace)
+            && parent_of(work) != *placement
+    })
+}
+
 /// Takes the Namespaces out that the Work of another placement has, and returns them. `own` are the placement's Works,
-/// and `all` lists those of the cluster.
+/// and `all` lists those of the cluster. `selects` says whether a placement selects a Namespace, for Works of earlier
+/// versions, which don't record theirs.
 pub fn leave_shared(
     desired: &mut DesiredWorks,
     own: &[Arc<WorkMeta>],
     all: impl Fn() -> Vec<Arc<WorkMeta>>,
+    selects: impl Fn(&ObjectKey, &str) -> bool,
 ) -> Vec<ManifestId> {
     let (mut shared, others) = (Vec::new(), std::cell::LazyCell::new(all));
     let placement = &desired.placement;
+    let is_others = |work: &Arc<WorkMeta>, name: &str| {
+        let parent = || parent_of(work);
+        has_namespace(work, name, || selects(&parent(), name)) && parent() != *placement
+    };
     for group in &mut desired.groups {
         group.manifests.retain(|manifest| {
             let id = &manifest.id;
             let is_shared = id.kind == "Namespace"
                 && id.group.is_empty()
-                && !own.iter().any(|work| has_namespace(work, &id.name))
-                && others
+                && !own
                     .iter()
-                    .any(|work| has_namespace(work, &id.name) && parent_of(work) != *placement);
+                    .any(|work| has_namespace(work, &id.name, || true))
+                && others.iter().any(|work| is_others(work, &id.name));
             shared.extend(is_shared.then(|| id.any_version()));
             !is_shared
         });
@@ -313,7 +345,7 @@ pub fn leave_shared(
 }
 
 /// Whether a Work contains a Namespace, and its agent has not refused to take that over.
-fn has_namespace(work: &WorkMeta, name: &str) -> bool {
+fn has_namespace(work: &WorkMeta, name: &str, if_unrecorded: impl FnOnce() -> bool) -> bool {
     let is_refused = |report: &ManifestCondition| {
         let applied = find(&report.conditions, Stage::Applied.as_str());
         report.identifier.kind.as_deref() == Some("Namespace")
@@ -321,11 +353,9 @@ fn has_namespace(work: &WorkMeta, name: &str) -> bool {
             && applied
                 .is_some_and(|applied| applied.reason == ManifestReason::FailedToTakeOver.as_str())
     };
-    let mut listed = work
-        .mark(labels::WORK_NAMESPACES)
-        .unwrap_or_default()
-        .split(',');
-    listed.any(|listed| listed == name)
-        && work.metadata.deletion_timestamp.is_none()
+    let listed = work.mark(labels::WORK_NAMESPACES);
+    listed.map_or_else(if_unrecorded, |listed| {
+        listed.split(',').any(|listed| listed == name)
+    }) && work.metadata.deletion_timestamp.is_none()
         && !reports(work).any(is_refused)
 }

@@ -30,6 +30,10 @@ metadata: {name: home}
 ";
 
 pub fn publish(bed: &Bed) {
+    let named = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Release.Name }}'}}";
+    let common = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Values.name | default .Release.Name }}-data'}}";
+    let chart = Chart::new("small", "1.0.0").file("templates/a.yaml", named);
+    bed.pack(&chart.file("templates/b.yaml", common));
     for (name, template) in [("large", LARGE), ("stray", STRAY)] {
         let chart = Chart::new(name, "1.0.0");
         bed.pack(&chart.file("templates/a.yaml", template));
@@ -248,4 +252,35 @@ pub fn a_lost_status_takes_nothing_away(bed: &mut Bed) {
     assert!(runs(bed));
     assert_eq!(bed.trace("lost"), trace, "no version without it");
     bed.delete("lost");
+}
+
+pub fn two_addons_share_a_namespace(bed: &Bed) {
+    let of = |name: &str, more: &str| {
+        addon(name, "small", "1.0.0", more)
+            .replace(&format!("namespace: {name}"), "namespace: observability")
+    };
+    let uid = |what: &str| {
+        let path = "{.metadata.uid}{.metadata.deletionTimestamp}";
+        bed.fleet
+            .get("member-1", &format!("{what} -n observability"), path)
+    };
+    for name in ["metrics", "logs"] {
+        bed.apply(&of(name, ""));
+        bed.ready(name);
+    }
+    let before = ["ns observability", "cm logs-data"].map(uid);
+    bed.delete("metrics");
+    eventually("its objects are deleted", || uid("cm metrics").is_empty());
+    // An Addon under a new name has no placement until its chart is rendered.
+    bed.apply(&of("journal", "  values: {name: logs}"));
+    bed.delete("logs");
+    bed.ready("journal");
+    eventually("the old Addon's own object is deleted", || {
+        uid("cm logs").is_empty()
+    });
+    assert_eq!(["ns observability", "cm logs-data"].map(uid), before);
+    bed.delete("journal");
+    eventually("the Namespace is deleted with the last one", || {
+        uid("ns observability").is_empty()
+    });
 }

@@ -19,6 +19,8 @@ pub fn tests() -> Group {
         a_dropped_object_stays_in_its_work_until_the_version_is_applied,
         only_the_kept_objects_outlive_a_placement,
         an_object_that_moves_into_an_envelope_stays_in_its_work,
+        a_typo_that_is_corrected_before_the_agent_answers_deletes_nothing,
+        a_namespace_waits_for_the_objects_of_another_placement,
     };
     list.build()
 }
@@ -113,6 +115,11 @@ fn only_the_kept_objects_outlive_a_placement(Fixture { agents, fleet }: &Fixture
     eventually("the placement is gone", || {
         fleet.get("hub", "crp kept", "{.metadata.name}").is_empty()
     });
+    // The claim still belongs to the AppliedWork of this name, although no Work contains it any more.
+    fleet.kubectl("hub", "delete pvc data -n kept --timeout=60s");
+    fleet.apply("hub", &whole("kept", "kept"));
+    applied(fleet, "kept");
+    delete(fleet, "kept");
     assert!(!was_removed(agents, "kept"));
 }
 
@@ -144,5 +151,49 @@ fn an_object_that_moves_into_an_envelope_stays_in_its_work(Fixture { fleet, .. }
     fleet.kubectl("hub", "delete resourceenvelope one -n moves");
     eventually("the first Work has the new version", || {
         values() == "b" && objects(fleet, "moves") == "c moves"
+    });
+}
+
+fn a_typo_that_is_corrected_before_the_agent_answers_deletes_nothing(
+    Fixture { agents, fleet }: &Fixture,
+) {
+    let right = whole("typo", "typo");
+    fleet.apply("hub", &(app("typo") + &right));
+    applied(fleet, "typo");
+    agents.behave("agent-1", Behaviour::Silent);
+    fleet.apply("hub", &right.replace("agent-1", "agnet-1"));
+    reports(fleet, "typo", "removing");
+    fleet.apply("hub", &right);
+    eventually("the Work has everything again", || {
+        objects(fleet, "typo") == "c data typo web"
+    });
+    agents.behave("agent-1", Behaviour::Good);
+    applied(fleet, "typo");
+    assert!(!was_removed(agents, "typo"));
+}
+
+fn a_namespace_waits_for_the_objects_of_another_placement(Fixture { agents, fleet }: &Fixture) {
+    let inside = format!(
+        "---\n{{apiVersion: {GROUP}, kind: ResourcePlacement, metadata: {{name: data, namespace: home}},
+          spec: {{resourceSelectors: [{{group: '', version: v1, kind: PersistentVolumeClaim}}], {CLUSTER}}}}}\n"
+    );
+    fleet.apply(
+        "hub",
+        &[
+            app("home"),
+            placement("home", ("home", "NamespaceOnly"), CLUSTER),
+            inside,
+        ]
+        .concat(),
+    );
+    eventually("both are placed", || {
+        objects(fleet, "home") == "home" && objects(fleet, "data") == "data"
+    });
+    fleet.kubectl("hub", "delete crp home --wait=false");
+    reports(fleet, "home", "holds objects of Work home.data-work");
+    assert_eq!(objects(fleet, "home"), "home");
+    fleet.kubectl("hub", "delete rp data -n home --timeout=60s");
+    eventually("the Namespace is deleted next", || {
+        was_removed(agents, "home")
     });
 }

@@ -259,3 +259,33 @@ pub fn a_deleted_claim_is_logged_and_gets_an_event(fleet: &Fleet) {
             .contains("deleted Deployment logged/web: its placement was deleted")
     );
 }
+
+pub fn a_bound_claim_grows_through_an_override(fleet: &Fleet) {
+    fleet.apply("member-1", "
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: growing}, provisioner: example.com/disk, allowVolumeExpansion: true}
+---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: growing}, spec: {storageClassName: growing,
+  accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: /data}}}");
+    let growing = app("grow").replace("storageClassName: a", "storageClassName: growing");
+    fleet.apply("hub", &(growing + &whole("grow", "grow")));
+    let before = placed(fleet, "grow");
+    let bound = "{\"status\":{\"phase\":\"Bound\",\"capacity\":{\"storage\":\"1Gi\"}}}";
+    fleet.kubectl(
+        "member-1",
+        &format!("patch pvc data -n grow --subresource=status --type=merge -p {bound}"),
+    );
+    let larger =
+        "jsonPatchOverrides: [{op: replace, path: /spec/resources/requests/storage, value: 2Gi}]";
+    fleet.apply(
+        "hub",
+        &override_of("grow", ("", "PersistentVolumeClaim", "data"), larger),
+    );
+    eventually("the claim asks for more", || {
+        fleet.get(
+            "member-1",
+            "pvc data -n grow",
+            "{.spec.resources.requests.storage}",
+        ) == "2Gi"
+    });
+    assert_eq!(uids(fleet, "grow"), before);
+}

@@ -8,12 +8,13 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_member::demand::Assessment;
 use windlass_plan::catalog::Catalog;
-use windlass_plan::demand::{Bound, Picked, Reach, Stake, reach};
+use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach};
 use windlass_plan::owner::named_by;
+use windlass_plan::placement::status::selected_before;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
@@ -24,6 +25,8 @@ use crate::decisions::Decision;
 
 /// How long a delivery waits for decisions. After that it reports whom it waits for, and retries.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a new placement that fails holds up deletions of objects that it does not name.
+const FIRST_RETRIES: Duration = Duration::from_mins(5);
 /// How long a new Addon may take to get its placement.
 const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
 
@@ -36,8 +39,12 @@ impl FleetDemand {
     ) -> Result<(), ApiError> {
         let world = &self.delivery.world;
         let moment = (world.decisions.tick(), clock::monotonic() + PATIENCE);
+        let has_charts = world
+            .placements
+            .get(&self.placement)
+            .is_some_and(|own| has_envelopes(&own));
         for placement in world.placements.list() {
-            if !self.may_want(&placement, ids) {
+            if !self.may_want(&placement, ids, has_charts) {
                 continue;
             }
             let key = ObjectKey::of(&*placement);
@@ -64,21 +71,14 @@ impl FleetDemand {
         Ok(())
     }
 
-    fn may_want(&self, placement: &Placement, ids: &[ManifestId]) -> bool {
+    fn may_want(&self, placement: &Placement, ids: &[ManifestId], has_charts: bool) -> bool {
         let is_own = placement.metadata.name.as_ref() == Some(&self.placement.name)
             && placement.metadata.namespace.as_deref().unwrap_or_default()
                 == self.placement.namespace;
         let reaches = || ids.iter().any(|id| reach(placement, id) != Reach::No);
         // The chart of an Addon in a selected Namespace may contain objects of any namespace.
-        let has_charts = || {
-            let selected = placement
-                .status
-                .iter()
-                .flat_map(|status| status.selected_resources.iter().flatten());
-            selected
-                .into_iter()
-                .any(|object| object.kind == "ResourceEnvelope")
-        };
+        let may_have_charts =
+            || has_charts && (placement.status.is_none() || has_envelopes(placement));
         let apply = placement
             .spec
             .strategy
@@ -86,7 +86,7 @@ impl FleetDemand {
             .and_then(|strategy| strategy.apply_strategy.as_ref());
         placement.metadata.deletion_timestamp.is_none()
             && (is_own
-                || (reaches() || placement.metadata.namespace.is_none() && has_charts())
+                || (reaches() || placement.metadata.namespace.is_none() && may_have_charts())
                     && !EffectiveApply::of(apply).reports_diff())
     }
 
@@ -116,11 +116,12 @@ impl FleetDemand {
             }
         };
         let bound = self.bound(&key, binding.as_deref(), ids).await?;
-        let mut is_open = false;
+        let mut may_pick = false;
         for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
             let mut stake = Stake::default();
             stake.reach = reach(placement, id);
             (stake.selected, stake.is_new) = (decision.selected, decision.is_new);
+            stake.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES;
             stake.is_in_latest = latest.places(id);
             stake.must_confirm = is_own && assessment.cause != Cause::Evicted;
             (stake.bound, stake.picked) = (bound, self.picked(binding.as_deref(), decision));
@@ -129,20 +130,24 @@ impl FleetDemand {
                 stake.is_in_latest = !assessment.keeps_inherited;
             }
             // Without the flag, the placement would select the object. So a rename must not delete it either.
-            if stake.reach == Reach::Direct && contents.is_excluded(id) {
+            if stake.reach == Reach::Direct
+                && stake.selected == Selected::Known
+                && contents.is_excluded(id, &key, &self.placement).await?
+            {
                 assessment.keeps_inherited |= is_own;
                 stake.is_in_latest |= matches!(self.occasion, Occasion::Removal(_));
             }
-            is_open |= stake.wants().is_none();
+            may_pick |= stake.wants().is_none() && stake.picked == Picked::Later;
             assessment.wants.extend(match stake.wants() {
                 Some(true) => Some(Want::Wanted(key.clone())),
                 Some(false) => None,
                 None => Some(Want::Undecided(key.clone())),
             });
         }
-        if is_open {
+        if may_pick {
             // Not every placement is reconciled when a cluster becomes eligible.
-            self.delivery.world.queues.placements.add(key);
+            let queues = &self.delivery.world.queues;
+            queues.rate_limit.add(&queues.placements, key);
         }
         Ok(())
     }
@@ -228,6 +233,11 @@ impl FleetDemand {
             (is_coming && reach(&own, &namespace) == Reach::Direct).then_some(key)
         })
     }
+}
+
+fn has_envelopes(placement: &Placement) -> bool {
+    let mut selected = selected_before(placement).iter();
+    selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))
 }
 
 fn add_to_all(all: &mut [Assessment], want: &Want) {

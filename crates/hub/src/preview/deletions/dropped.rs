@@ -15,6 +15,7 @@ use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::id_of;
 use windlass_plan::overrides::permission::{self, Effect};
+use windlass_plan::overrides::pinned::labels_for;
 use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::plan;
 use windlass_plan::removal::{self, Fate};
@@ -24,7 +25,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
 use super::super::simulate::holds;
-use super::super::{HubState, Rendered, deleting, variants};
+use super::super::{HubState, Rendered, variants};
 use super::{Identity, Manifests, identity};
 
 /// What the hub's state does not contain.
@@ -154,7 +155,7 @@ fn change<'a>(
         return is_purged.then_some(Change::Removal(Cause::Purged));
     }
     if placement.metadata.deletion_timestamp.is_some() {
-        let deletes = !deleting::abandons(placement);
+        let deletes = !removal::abandons(placement);
         return deletes.then_some(Change::Removal(Cause::PlacementDeleted));
     }
     let target =
@@ -188,7 +189,8 @@ fn delivered(
     let rendered = is_same.then(|| {
         let (versions, confinement) = (overrides.versions(spec), live.filter.confinement());
         let cluster = &spec.target_cluster;
-        render::manifests(content, &versions, cluster, member.labels(), confinement)
+        let labels = labels_for(binding, member.labels());
+        render::manifests(content, &versions, cluster, &labels, confinement)
     });
     let rendered = rendered.and_then(Result::ok);
     rendered.unwrap_or_else(|| Arc::clone(&content.manifests))

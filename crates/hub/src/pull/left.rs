@@ -1,0 +1,76 @@
+//! What placements have left on a cluster with an agent, because it had to stay. Such an object still belongs to the
+//! AppliedWork of its Work's name, and no Work shows it any more. So the cluster's namespace on the hub records those
+//! names, and the Namespaces of the objects. Neither is ever deleted on the cluster after that.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt;
+use kube::core::PartialObjectMetaExt;
+use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::{ApiError, Writer};
+
+use crate::caches::works::PullCaches;
+
+/// See the module.
+#[derive(Default)]
+pub(crate) struct Left(BTreeSet<String>);
+
+impl Left {
+    pub fn on(caches: &PullCaches, cluster: &str) -> Self {
+        let namespace = caches
+            .namespaces
+            .get(&ObjectKey::cluster(names::member_namespace(cluster)));
+        Self::parse(
+            namespace
+                .as_ref()
+                .and_then(|namespace| namespace.annotations().get(labels::LEFT_ON_CLUSTER)),
+        )
+    }
+
+    fn parse(text: Option<&String>) -> Self {
+        let entries = text.into_iter().flat_map(|text| text.split(','));
+        Self(entries.map(str::to_owned).collect())
+    }
+
+    pub fn has_work(&self, name: &str) -> bool {
+        self.0.contains(&format!("Work/{name}"))
+    }
+
+    pub fn has_namespace(&self, name: &str) -> bool {
+        self.0.contains(&format!("Namespace/{name}"))
+    }
+
+    /// Adds an object that stays in a Work.
+    pub fn add(&mut self, work: &str, namespace: Option<&str>) {
+        self.0.insert(format!("Work/{work}"));
+        self.0
+            .extend(namespace.map(|name| format!("Namespace/{name}")));
+    }
+
+    /// Adds these entries to the record of a cluster.
+    pub async fn record(
+        &self,
+        (caches, writer): (&PullCaches, &Writer),
+        cluster: &str,
+    ) -> Result<(), ApiError> {
+        if self.0.is_subset(&Self::on(caches, cluster).0) {
+            return Ok(());
+        }
+        let Some(mut live) = writer
+            .get::<Namespace>(None, &names::member_namespace(cluster))
+            .await?
+        else {
+            return Ok(());
+        };
+        let known = Self::parse(live.annotations().get(labels::LEFT_ON_CLUSTER));
+        let all: Vec<&str> = known.0.union(&self.0).map(String::as_str).collect();
+        live.annotations_mut()
+            .insert(labels::LEFT_ON_CLUSTER.to_owned(), all.join(","));
+        let live = writer.replace(&live).await?;
+        caches
+            .namespaces
+            .observe(live.metadata.into_response_partial());
+        Ok(())
+    }
+}
