@@ -171,7 +171,7 @@ pub const DELETION_PROTECTION: &str = "windlass.dev/deletion-protection";
 pub const KEEP: &str = "windlass.dev/keep";
 /// Helm's annotation. The value `keep` has the effect of [`KEEP`].
 pub const HELM_RESOURCE_POLICY: &str = "helm.sh/resource-policy";
-/// On a binding: an eviction deletes it.
+/// On a binding: an eviction deletes it. The value says whether its cluster had a taint then.
 pub const EVICTED: &str = "windlass.dev/evicted";
 /// Start of an annotation of a Namespace on a member: the labels and annotations that a placement has added, which
 /// shares the Namespace with its owner.

@@ -16,7 +16,7 @@ use windlass_render::parent::Parent;
 
 use crate::inventory::id_of;
 use crate::member::{Member, belongs_to_another};
-use crate::object::{is_owned_by, with_owner};
+use crate::object::with_owner;
 
 /// The objects that one AppliedWork should get.
 #[derive(Clone, Debug)]
@@ -201,8 +201,9 @@ fn moved(
     source: &AppliedWork,
     target: &AppliedWork,
 ) -> Option<json_patch::Patch> {
-    with_owner(live, source, target)
-        .filter(|_| is_owned_by(live, source.metadata.uid.as_deref().unwrap_or_default()))
+    let mut owners = live.metadata.owner_references.iter().flatten();
+    let is_owned = owners.any(|owner| Some(&owner.uid) == source.metadata.uid.as_ref());
+    with_owner(live, source, target).filter(|_| is_owned)
 }
 
 #[cfg(test)]

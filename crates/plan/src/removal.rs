@@ -175,6 +175,33 @@ pub fn confirm(placement: &mut Placement) {
     placement.annotations_mut().extend([note]);
 }
 
+/// The value of [`labels::EVICTED`] for a cluster without taints.
+const UNTAINTED: &str = "Untainted";
+
+/// Records on a binding that an eviction deletes it.
+pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
+    let is_tainted = cluster
+        .spec
+        .taints
+        .as_ref()
+        .is_some_and(|taints| !taints.is_empty());
+    let value = if is_tainted { "Tainted" } else { UNTAINTED };
+    binding
+        .annotations_mut()
+        .insert(labels::EVICTED.to_owned(), value.to_owned());
+}
+
+/// Whether the removal of a binding stops if the scheduler selects its cluster. Under External, an eviction from a
+/// cluster without taints goes on: that cluster was selectable all along, and gets no version until the next run.
+#[must_use]
+pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
+    let evicted = binding.annotations().get(labels::EVICTED);
+    binding.metadata.deletion_timestamp.is_some()
+        && binding.spec.state == BindingState::Unscheduled
+        && (rollout_type(strategy) != RolloutStrategyType::External
+            || evicted.is_none_or(|value| value != UNTAINTED))
+}
+
 /// Marks a binding whose objects must be removed with it. The mark is written before the deletion, so that it
 /// survives this process.
 pub fn give_up(binding: &mut Binding) {

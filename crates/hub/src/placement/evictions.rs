@@ -20,6 +20,7 @@ use windlass_plan::placement::open::OpenEvictions;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::snapshots::LatestSnapshot;
+use windlass_render::deletion::Cause;
 use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
 use windlass_status::conditions::{find, status};
 
@@ -149,7 +150,7 @@ impl Actor {
         let Some(noted) = self.write_verdict(eviction, verdict).await? else {
             return Ok(());
         };
-        let marked = self.given_up(binding, Some(eviction.name_any())).await?;
+        let marked = self.given_up(binding, Cause::Evicted).await?;
         self.writer.delete_unchanged(&marked).await?;
         self.see_deletion(&marked).await;
         let executed = Verdict {

@@ -2,14 +2,14 @@
 
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
-use windlass_api::member::MemberCluster;
+use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::placement::bindings::BindingPlan;
 use windlass_plan::placement::policy::PolicyPlan;
 use windlass_plan::placement::versions::SnapshotPlan;
 use windlass_plan::{removal, snapshots};
+use windlass_render::deletion::Cause;
 
 use super::actor::Actor;
 use super::snapshot_marks;
@@ -115,7 +115,7 @@ impl Actor {
                 .bindings
                 .observe(self.writer.replace(binding).await?),
             Write::Delete(binding) => {
-                let marked = self.given_up(binding, None).await?;
+                let marked = self.given_up(binding, Cause::Deselected).await?;
                 self.writer.delete(&marked).await?;
                 self.see_deletion(&marked).await;
             }
@@ -124,28 +124,22 @@ impl Actor {
     }
 
     /// The binding with the mark that its objects are removed together with it. A binding of a cluster that leaves or
-    /// no longer exists needs no mark. `eviction`: the name of the one that deletes the binding.
+    /// no longer exists needs no mark.
     pub(super) async fn given_up(
         &self,
         binding: &Binding,
-        eviction: Option<String>,
+        cause: Cause,
     ) -> Result<Binding, ApiError> {
         let key = ObjectKey::cluster(&binding.spec.target_cluster);
-        let stays = |cluster: &MemberCluster| cluster.metadata.deletion_timestamp.is_none();
         let mut marked = binding.clone();
-        if !self
-            .world
-            .clusters
-            .get(&key)
-            .is_some_and(|cluster| stays(&cluster))
-        {
+        let cluster = self.world.clusters.get(&key);
+        let Some(cluster) = cluster.filter(|cluster| cluster.metadata.deletion_timestamp.is_none())
+        else {
             return Ok(marked);
-        }
+        };
         removal::give_up(&mut marked);
-        if let Some(name) = eviction {
-            marked
-                .annotations_mut()
-                .insert(labels::EVICTED.to_owned(), name);
+        if cause == Cause::Evicted {
+            removal::note_eviction(&mut marked, &cluster);
         }
         if marked.spec == binding.spec && marked.metadata == binding.metadata {
             return Ok(marked);

@@ -259,9 +259,7 @@ fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
     let mut ending: BTreeMap<&str, Vec<&Binding>> = BTreeMap::new();
     for binding in &inputs.picture.bindings {
         let cluster = binding.spec.target_cluster.as_str();
-        if binding.metadata.deletion_timestamp.is_some()
-            && binding.spec.state == BindingState::Unscheduled
-        {
+        if removal::can_be_called_off(binding, inputs.picture.strategy()) {
             // Its removal stops when the cluster has another binding, which takes over what is still there.
             ending.entry(cluster).or_default().push(binding);
         } else {

@@ -189,7 +189,8 @@ async fn join_all(folder: &Path) -> BTreeMap<&'static str, Backup> {
         });
         (address(name), wire)
     });
-    simulated::begin(epoch(), 1, wires.collect());
+    // No run has this seed. It would give its objects the UIDs of these.
+    simulated::begin(epoch(), u64::MAX, wires.collect());
     for name in MEMBERS {
         join(name, folder).await;
     }

@@ -120,12 +120,11 @@ pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
 pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     let before = place(fleet, "slow");
     // Its Pods fit on no node.
-    let new = |state: &str| {
-        deployment("slow", "new")
-            .replace("replicas: 0", state)
-            .replace("image: i}]", "image: i}], nodeSelector: {pool: none}")
-    };
-    fleet.apply("hub", &new("replicas: 1"));
+    let stuck = deployment("slow", "new").replace("replicas: 0", "replicas: 1");
+    fleet.apply(
+        "hub",
+        &stuck.replace("image: i}]", "image: i}], nodeSelector: {pool: none}"),
+    );
     reports(fleet, "slow", "Deployment slow/new");
     for what in ["cm c", "deploy web"] {
         fleet.kubectl("hub", &format!("delete {what} -n slow"));
@@ -137,7 +136,7 @@ pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
         "ConfigMap slow/c, which stays until the workloads",
     );
     assert_eq!(uid(fleet, "cm c", "slow"), before[1]);
-    fleet.apply("hub", &new("replicas: 0"));
+    fleet.apply("hub", &deployment("slow", "new"));
     is_deleted(fleet, "cm c", "slow");
 }
 
