@@ -16,7 +16,7 @@ use windlass_status::digest::Digest;
 use crate::applier::{Application, Refusal, quotes_a_secret};
 use crate::item::{Facts, Item, Todo};
 use crate::member::Member;
-use crate::object::{as_json, is_managed_by_us_only, prepared, state_of};
+use crate::object::{as_json, is_written_by_others, prepared, state_of};
 use crate::waves::wave;
 
 impl Member {
@@ -71,7 +71,7 @@ impl Member {
                     basis.put_back && changed,
                     clock::monotonic(),
                 );
-                item.met = basis.absent && !is_managed_by_us_only(&live);
+                item.met = basis.absent && is_written_by_others(&live);
                 item.applied = true;
                 item.comparison = None;
                 item.took_fields = basis.takes_fields;

@@ -12,6 +12,9 @@ use windlass_render::manifest::{Manifest, ManifestId};
 /// have applied.
 pub const FIELD_MANAGER: &str = "work-api-agent";
 
+/// The manager name for fields that existed before the server tracked managers.
+pub(crate) const BEFORE_FIRST_APPLY: &str = "before-first-apply";
+
 /// Kind of the owner of all placed objects.
 pub const OWNER_KIND: &str = "AppliedWork";
 
@@ -281,13 +284,22 @@ pub fn is_managed_by_us_only(live: &DynamicObject) -> bool {
     is_managed_only_by(live, FIELD_MANAGER)
 }
 
+/// Whether somebody else may have created an object. A controller that only reports its status has not: another
+/// placement may have created it a moment ago. `live` has its managedFields.
+pub(crate) fn is_written_by_others(live: &DynamicObject) -> bool {
+    let entries = live.metadata.managed_fields.iter().flatten();
+    let entries = entries.filter(|entry| !is_subresource(entry));
+    let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
+    managers.any(|manager| manager != FIELD_MANAGER && manager != BEFORE_FIRST_APPLY)
+}
+
 /// As [`is_managed_by_us_only`], for another field manager.
 #[must_use]
 pub fn is_managed_only_by(live: &DynamicObject, field_manager: &str) -> bool {
     let managers = live.metadata.managed_fields.iter().flatten();
     managers
         .filter_map(|entry| entry.manager.as_deref())
-        .all(|manager| manager == field_manager || manager == "before-first-apply")
+        .all(|manager| manager == field_manager || manager == BEFORE_FIRST_APPLY)
 }
 
 /// An object as JSON.

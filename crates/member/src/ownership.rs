@@ -21,10 +21,7 @@ use windlass_api::labels;
 use windlass_status::managed_fields::lookup;
 pub use windlass_status::managed_fields::{Fields, unite, without};
 
-use crate::object::annotation;
-
-/// The manager name for fields that existed before the server tracked managers.
-const BEFORE_FIRST_APPLY: &str = "before-first-apply";
+use crate::object::{BEFORE_FIRST_APPLY, annotation};
 
 /// The patch that prepares an object for an apply: it moves the ownership of fields, and removes owners that no
 /// longer exist. None if there is nothing to do. `live` has its managedFields.
