@@ -49,6 +49,7 @@ async fn main() {
     });
     memory(&fleet, "hub memory, 3 clusters, no placement");
     requests(&fleet);
+    deletions(&fleet);
     latency(&fleet).await;
     many(&fleet);
     memory(&fleet, "hub memory, 100 placements on 3 clusters");
@@ -199,6 +200,22 @@ fn requests(fleet: &Fleet) {
     print_cost(
         "a change of one object on 3 clusters",
         &before,
+        &counts(fleet),
+    );
+}
+
+fn deletions(fleet: &Fleet) {
+    let before = counts(fleet);
+    fleet.kubectl("hub", "delete service app -n warm");
+    within(Duration::from_secs(60), "it has rolled", || {
+        is_settled(fleet, "warm", "1")
+    });
+    let pruned = counts(fleet);
+    print_cost("a deletion of one object on 3 clusters", &before, &pruned);
+    fleet.kubectl("hub", "delete crp warm");
+    print_cost(
+        "a deletion of a placement of 3 objects on 3 clusters",
+        &pruned,
         &counts(fleet),
     );
 }
