@@ -179,6 +179,7 @@ fn a_silent_agent_is_named(Bed { agents, fleet }: &Bed) {
     });
     agents.behave("quiet", Behaviour::Good);
     eventually("the placement is gone", || {
+        agents.beat("quiet");
         fleet.get("hub", "crp web", "{.kind}").is_empty()
     });
 }
