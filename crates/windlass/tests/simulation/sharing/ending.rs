@@ -152,11 +152,25 @@ impl Course {
                 return Ok(());
             }
             if begun.elapsed() > PATIENCE {
-                return Err(lacks.unwrap_or_else(|| {
-                    Finding::new(Class::Other, "the hub does not stop writing".to_owned())
-                }));
+                let why = "the hub does not stop writing".to_owned();
+                let restless = (!self.holds_claim()).then(|| Finding::new(Class::Other, why));
+                return lacks.or(restless).map_or(Ok(()), Err);
             }
         }
+    }
+
+    /// Whether protection holds a claim. If its last version conflicts with an immutable field, the hub retries it.
+    fn holds_claim(&self) -> bool {
+        let model = &self.oracle.state().model;
+        let mut protected = model.placements.values().filter(|one| one.is_protected());
+        protected.any(|placement| {
+            placement.targets.iter().any(|(member, target)| {
+                let mut claims = target.ever.iter().filter(|key| key.kind == Kind::Claim);
+                let is_frozen = placement.spec.protection == Protection::All
+                    && target.selected != Selected::Yes;
+                claims.any(|key| is_frozen || !model.may_want(placement, &(*member, key.clone())))
+            })
+        })
     }
 
     /// Deletes objects on the clusters that the hub must not delete, and that keep it from finishing.
