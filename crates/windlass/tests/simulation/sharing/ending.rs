@@ -153,24 +153,17 @@ impl Course {
             }
             if begun.elapsed() > PATIENCE {
                 let why = "the hub does not stop writing".to_owned();
-                let restless = (!self.holds_claim()).then(|| Finding::new(Class::Other, why));
+                let restless = (!self.may_retry()).then(|| Finding::new(Class::Other, why));
                 return lacks.or(restless).map_or(Ok(()), Err);
             }
         }
     }
 
-    /// Whether protection holds a claim. If its last version conflicts with an immutable field, the hub retries it.
-    fn holds_claim(&self) -> bool {
+    /// The hub retries a refused write for as long as the conflict lasts.
+    fn may_retry(&self) -> bool {
         let model = &self.oracle.state().model;
-        let mut protected = model.placements.values().filter(|one| one.is_protected());
-        protected.any(|placement| {
-            placement.targets.iter().any(|(member, target)| {
-                let mut claims = target.ever.iter().filter(|key| key.kind == Kind::Claim);
-                let is_frozen = placement.spec.protection == Protection::All
-                    && target.selected != Selected::Yes;
-                claims.any(|key| is_frozen || !model.may_want(placement, &(*member, key.clone())))
-            })
-        })
+        let mut placements = model.placements.values();
+        placements.any(|placement| may_hold_conflict(model, placement))
     }
 
     /// Deletes objects on the clusters that the hub must not delete, and that keep it from finishing.
@@ -265,16 +258,25 @@ impl Course {
     }
 }
 
+/// Users can't correct an immutable field of an object that a protected placement only holds, with its overrides.
+fn may_hold_conflict(model: &Model, placement: &Placement) -> bool {
+    let holds_clusters = placement.spec.protection == Protection::All;
+    placement.is_protected()
+        && placement.targets.iter().any(|(member, target)| {
+            let mut replaced = target.ever.intersection(&model.ever_replaced);
+            replaced.any(|key| {
+                holds_clusters && target.selected != Selected::Yes
+                    || model.flags.excludes_object(key)
+                    || !model.may_want(placement, &(*member, key.clone()))
+            })
+        })
+}
+
 fn must_be_available(model: &Model, placement: &Placement) -> bool {
-    // Users can't correct an immutable field of an object that the placement only holds.
-    let may_hold_conflict = placement.targets.iter().any(|(member, target)| {
-        let mut replaced = target.ever.intersection(&model.ever_replaced);
-        replaced.any(|key| !model.may_want(placement, &(*member, key.clone())))
-    });
     let mut targets = placement.targets.values();
     targets.any(|target| target.selected == Selected::Yes)
         && match placement.is_protected() {
-            true => !may_hold_conflict,
+            true => !may_hold_conflict(model, placement),
             false => model.has_app(&placement.spec.app),
         }
 }
