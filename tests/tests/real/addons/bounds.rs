@@ -32,7 +32,7 @@ metadata: {name: home}
 pub fn publish(bed: &Bed) {
     let named = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Release.Name }}'}}";
     let common = "{apiVersion: v1, kind: ConfigMap, metadata: {name: '{{ .Values.name | default .Release.Name }}-data'}}";
-    let chart = Chart::new("small", "1.0.0").file("templates/a.yaml", named);
+    let chart = Chart::new("neighbor", "1.0.0").file("templates/a.yaml", named);
     bed.pack(&chart.file("templates/b.yaml", common));
     for (name, template) in [("large", LARGE), ("stray", STRAY)] {
         let chart = Chart::new(name, "1.0.0");
@@ -256,7 +256,7 @@ pub fn a_lost_status_takes_nothing_away(bed: &mut Bed) {
 
 pub fn two_addons_share_a_namespace(bed: &Bed) {
     let of = |name: &str, more: &str| {
-        addon(name, "small", "1.0.0", more)
+        addon(name, "neighbor", "1.0.0", more)
             .replace(&format!("namespace: {name}"), "namespace: observability")
     };
     let uid = |what: &str| {
