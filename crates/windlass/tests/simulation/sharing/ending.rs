@@ -80,7 +80,12 @@ impl Course {
         if self.read(|model| has_invalid(model) && model.is_crd_missing) {
             self.install_crd().await;
         }
-        if self.read(has_invalid) {
+        // The clusters keep the last version of an excluded object, so only the flag can resolve its conflict.
+        let excludes_replaced = |model: &Model| {
+            let mut replaced = model.ever_replaced.iter();
+            replaced.any(|key| model.flags.excludes_object(key))
+        };
+        if self.read(has_invalid) || self.read(excludes_replaced) {
             self.restart_with(Flags::Default);
         }
     }
