@@ -27,6 +27,7 @@ macro_rules! words {
         }
     };
 }
+pub(crate) use words;
 
 /// Status of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

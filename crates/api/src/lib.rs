@@ -17,6 +17,7 @@
 
 pub mod addon;
 pub mod binding;
+pub mod cause;
 mod cel;
 #[doc(hidden)]
 pub mod collections;

@@ -66,6 +66,11 @@ use crate::schema;
         type_ = "string",
         json_path = ".status.resourceUsage.allocatable.memory",
         priority = 1
+    ),
+    printcolumn(
+        name = "Healthy",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Healthy")].status"#
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -73,6 +73,21 @@ pub use self::strategy::*;
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp"
+    ),
+    printcolumn(
+        name = "Ready",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Ready")].status"#
+    ),
+    printcolumn(
+        name = "Index",
+        type_ = "string",
+        json_path = ".status.observedResourceIndex"
+    ),
+    printcolumn(
+        name = "Status",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Ready")].message"#
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -71,6 +71,11 @@ pub const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+
         type_ = "string",
         json_path = ".spec.stagedRolloutStrategyName",
         priority = 1
+    ),
+    printcolumn(
+        name = "Status",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Progressing")].message"#
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -1,4 +1,7 @@
-//! Truncates text to a number of bytes or characters, never inside a character.
+//! Text for people: counts, the order of names, and truncation that never splits a character.
+
+use std::cmp::Ordering;
+use std::fmt::Display;
 
 const MARK: char = '…';
 
@@ -50,9 +53,97 @@ pub fn cut_chars(text: &str, chars: usize) -> String {
     kept
 }
 
+/// Removes the middle of a text that is longer than `bytes`. The start names the object, and the end has the cause
+/// and the advice.
+pub fn fit_middle(text: &mut String, bytes: usize) {
+    if text.len() <= bytes {
+        return;
+    }
+    let room = bytes.saturating_sub(MARK.len_utf8());
+    let head = text.floor_char_boundary(room / 2);
+    let tail = text.ceil_char_boundary(text.len() - (room - head));
+    text.replace_range(head..tail, MARK.encode_utf8(&mut [0; 4]));
+}
+
+/// "1 cluster" or "3 clusters", for a noun whose plural ends in "s".
+#[must_use]
+pub fn count(number: impl Display, noun: &str) -> String {
+    let number = number.to_string();
+    let plural = if number == "1" { "" } else { "s" };
+    format!("{number} {noun}{plural}")
+}
+
+/// Orders names as people do: `member-2` comes before `member-10`. Only equal names compare as equal.
+#[must_use]
+pub fn natural_order(a: &str, b: &str) -> Ordering {
+    /// Runs of digits compare by their value: first by length without leading zeros, then by digits.
+    fn parts(name: &str) -> impl Iterator<Item = (u8, usize, &[u8])> {
+        let runs = name
+            .as_bytes()
+            .chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
+        runs.map(|run| {
+            if !run[0].is_ascii_digit() {
+                return (run[0], 0, run);
+            }
+            let digits = &run[run.iter().take_while(|digit| **digit == b'0').count()..];
+            (b'0', digits.len(), digits)
+        })
+    }
+    parts(a).cmp(parts(b)).then_with(|| a.cmp(b))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_one_is_singular() {
+        let counts = [0, 1, 2, 11].map(|number| count(number, "cluster"));
+        assert_eq!(
+            counts,
+            ["0 clusters", "1 cluster", "2 clusters", "11 clusters"]
+        );
+    }
+
+    #[test]
+    fn numbers_in_names_sort_by_value() {
+        let sorted = [
+            "",
+            "a",
+            "a-0",
+            "a-02",
+            "a-2",
+            "a-2-9",
+            "a-2-10",
+            "a-10",
+            "a-99999999999999999999999",
+            "a-b",
+            "a1",
+            "ab",
+            "é",
+        ];
+        for (i, a) in sorted.iter().enumerate() {
+            for (j, b) in sorted.iter().enumerate() {
+                assert_eq!(natural_order(a, b), i.cmp(&j), "{a} {b}");
+            }
+        }
+    }
+
+    #[test]
+    fn long_text_keeps_its_start_and_end() {
+        for (text, bytes, expected) in [
+            ("abcdefghij", 10, "abcdefghij"),
+            ("abcdefghij", 9, "abc…hij"),
+            ("abcdefghij", 8, "ab…hij"),
+            ("éééééé", 9, "é…éé"),
+            ("éééééé", 8, "é…é"),
+            ("abcdef", 2, "…"),
+        ] {
+            let mut fitted = text.to_owned();
+            fit_middle(&mut fitted, bytes);
+            assert_eq!(fitted, expected);
+        }
+    }
 
     #[test]
     fn characters_are_counted_instead_of_bytes() {
