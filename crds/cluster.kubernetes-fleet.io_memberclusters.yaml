@@ -45,6 +45,9 @@ spec:
       name: Allocatable-Memory
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].status
+      name: Healthy
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -341,6 +344,9 @@ spec:
     - jsonPath: .status.resourceUsage.allocatable.memory
       name: Allocatable-Memory
       priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].status
+      name: Healthy
       type: string
     name: v1beta1
     schema:

@@ -44,6 +44,9 @@ spec:
       name: Strategy
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -1489,6 +1492,9 @@ spec:
     - jsonPath: .spec.stagedRolloutStrategyName
       name: Strategy
       priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
       type: string
     name: v1beta1
     schema:

@@ -5913,6 +5913,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Status
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -7279,6 +7288,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Status
+      type: string
     name: v1beta1
     schema:
       openAPIV3Schema:
@@ -11080,6 +11098,9 @@ spec:
       name: Strategy
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -12853,6 +12874,9 @@ spec:
       name: Strategy
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -14625,6 +14649,9 @@ spec:
     - jsonPath: .spec.stagedRolloutStrategyName
       name: Strategy
       priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
       type: string
     name: v1beta1
     schema:
@@ -17583,6 +17610,9 @@ spec:
       name: Allocatable-Memory
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].status
+      name: Healthy
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -17918,6 +17948,9 @@ spec:
     - jsonPath: .status.resourceUsage.allocatable.memory
       name: Allocatable-Memory
       priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].status
+      name: Healthy
       type: string
     name: v1beta1
     schema:
@@ -20574,6 +20607,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Status
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -21931,6 +21973,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.observedResourceIndex
+      name: Index
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Status
+      type: string
     name: v1beta1
     schema:
       openAPIV3Schema:
@@ -25604,6 +25655,9 @@ spec:
       name: Strategy
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -27376,6 +27430,9 @@ spec:
     - jsonPath: .spec.stagedRolloutStrategyName
       name: Strategy
       priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+      name: Status
       type: string
     name: v1beta1
     schema:

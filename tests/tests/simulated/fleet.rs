@@ -112,9 +112,22 @@ fn places_everything(fleet: &Fleet) {
         "AVAILABLE",
         "AVAILABLE-GEN",
         "AGE",
+        "READY",
+        "INDEX",
+        "STATUS",
     ] {
         assert!(table.contains(column), "{table}");
     }
+    eventually("the row ends with Ready, the index and the summary", || {
+        let summary = fleet.get(
+            "hub",
+            "crp web",
+            r#"{.status.conditions[?(@.type=="Ready")].message}"#,
+        );
+        let row = fleet.kubectl("hub", "get crp web --no-headers");
+        let row = row.split_whitespace().collect::<Vec<_>>().join(" ");
+        row.ends_with(&format!(" True 0 {summary}"))
+    });
     let clusters = fleet.kubectl("hub", "get cluster");
     for column in [
         "JOINED",
@@ -122,9 +135,12 @@ fn places_everything(fleet: &Fleet) {
         "NODE-COUNT",
         "AVAILABLE-CPU",
         "AVAILABLE-MEMORY",
+        "HEALTHY",
     ] {
         assert!(clusters.contains(column), "{clusters}");
     }
+    let mut rows = clusters.lines().skip(1);
+    assert!(rows.all(|row| row.ends_with(" True")), "{clusters}");
     assert!(fleet.kubectl("hub", "get crb").contains("WORKSYNCHRONIZED"));
     eventually("nodes are counted", || {
         fleet.get(

@@ -262,7 +262,15 @@ fn what_is_selected_is_placed(fleet: &Fleet) {
             .starts_with("namespaces-")
     );
     let table = fleet.kubectl("hub", "get rp -n web");
-    for column in ["NAME", "SCHEDULED", "AVAILABLE-GEN", "AGE"] {
+    for column in [
+        "NAME",
+        "SCHEDULED",
+        "AVAILABLE-GEN",
+        "AGE",
+        "READY",
+        "INDEX",
+        "STATUS",
+    ] {
         assert!(table.contains(column), "{table}");
     }
     let hub = fleet.kubeconfig("hub");

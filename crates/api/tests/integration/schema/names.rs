@@ -310,6 +310,7 @@ const COLUMNS: [(&str, &[(&str, &str, i64, &str)]); 20] = [
                 1,
                 ".status.resourceUsage.allocatable.memory",
             ),
+            ("Healthy", "string", 0, "C(Healthy)"),
         ],
     ),
     (
@@ -354,6 +355,9 @@ const COLUMNS: [(&str, &[(&str, &str, i64, &str)]); 20] = [
                 "G(ClusterResourcePlacementAvailable)",
             ),
             ("Age", "date", 0, ".metadata.creationTimestamp"),
+            ("Ready", "string", 0, "C(Ready)"),
+            ("Index", "string", 0, ".status.observedResourceIndex"),
+            ("Status", "string", 0, "M(Ready)"),
         ],
     ),
     ("ClusterSchedulingPolicySnapshot", SNAPSHOT_COLUMNS),
@@ -408,6 +412,7 @@ const COLUMNS: [(&str, &[(&str, &str, i64, &str)]); 20] = [
             ("Succeeded", "string", 0, "C(Succeeded)"),
             ("Age", "date", 0, ".metadata.creationTimestamp"),
             ("Strategy", "string", 1, ".spec.stagedRolloutStrategyName"),
+            ("Status", "string", 0, "M(Progressing)"),
         ],
     ),
     ("ClusterStagedUpdateStrategy", &[]),
@@ -458,6 +463,7 @@ fn columns() {
                 |field: &str| format!(r#".status.conditions[?(@.type=="{inside}")].{field}"#);
             match path.get(..2) {
                 Some("C(") => condition("status"),
+                Some("M(") => condition("message"),
                 Some("G(") => condition("observedGeneration"),
                 _ => path.to_owned(),
             }
