@@ -133,7 +133,7 @@ fn cost(fleet: &Fleet, viewers: usize) {
         .unwrap()
         .trim();
     println!(
-        "{viewers} viewer(s): {memory}; of the fleet's kinds, {} lists, {open_watches} watches, and {} lists in 30 s at rest",
+        "viewers: {viewers}; {memory}; of the fleet's kinds, {} lists, {open_watches} watches, and {} lists in 30 s at rest",
         opened - before,
         lists() - opened
     );

@@ -23,6 +23,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use windlass_api::addon::AddonStatus;
 use windlass_api::conditions::Status;
+use windlass_api::text;
 use windlass_status::NewCondition;
 
 use crate::evaluate::{READY, RECONCILING, STALLED};
@@ -252,7 +253,8 @@ fn rendered_message(status: &AddonStatus) -> String {
     let hooks = status.skipped_hooks.as_ref().map_or(0, Vec::len);
     if hooks > 0 {
         message.push_str(&format!(
-            " {hooks} hooks are left out, see status.skippedHooks."
+            " {} left out, see status.skippedHooks.",
+            text::count_are(hooks, "hook")
         ));
     }
     if let Some(assumed) = &status.assumed_kinds {

@@ -13,6 +13,7 @@ use windlass_api::placement::{
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
 use windlass_status::{NewCondition, conditions};
 
 use crate::budget::{self, Class, Ranked};
@@ -408,14 +409,14 @@ impl Aggregate {
             (self.omitted_resources, "resource"),
         ] {
             if count > 0 {
-                scheduled.message += &format!("; {count} {what}{OMITTED}");
+                scheduled.message += &format!("; {}{OMITTED}", text::count(count, what));
             }
         }
     }
 }
 
 /// Follows a number and a noun in the Scheduled message.
-const OMITTED: &str = "(s) omitted to limit the size of the status";
+const OMITTED: &str = " omitted to limit the size of the status";
 
 /// How many selected clusters have no entry in a written status.
 #[must_use]
@@ -423,10 +424,9 @@ pub fn omitted_clusters(status: &PlacementStatus) -> usize {
     let scheduled = status.conditions.iter().flatten().next();
     let mut notes = scheduled.into_iter().flat_map(|c| c.message.rsplit("; "));
     let count = |note: &str| {
-        note.strip_suffix(OMITTED)?
-            .strip_suffix(" cluster")?
-            .parse()
-            .ok()
+        let (number, noun) = note.strip_suffix(OMITTED)?.split_once(' ')?;
+        // Earlier releases wrote the plural in another way.
+        noun.starts_with("cluster").then(|| number.parse().ok())?
     };
     notes.find_map(count).unwrap_or(0)
 }

@@ -140,17 +140,19 @@ fn chain<'a>(
 }
 
 fn holds(stage: Stage, clusters: &[Cluster<'_>]) -> Verdict {
-    let count = words::count(clusters.len());
     let plain = stage == Stage::Overridden && !clusters.iter().any(Cluster::is_overridden);
     let (reason, message) = if plain {
         (
             Reason::NoOverrideSpecified,
-            format!("No overrides apply to any of {count}"),
+            match clusters.len() {
+                1 => "No overrides apply to the cluster".to_owned(),
+                number => format!("No overrides apply to any of {}", words::count(number)),
+            },
         )
     } else {
         (
             words::reason(stage, Status::True),
-            words::message(stage, Status::True, &count),
+            words::message(stage, Status::True, &words::all(clusters.len())),
         )
     };
     Verdict {
@@ -199,10 +201,10 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
     }
     let who = mover(view);
     if groups.keys().all(Option::is_none) {
-        return format!(
-            "None of {} observes a resource index yet; {who}",
-            words::count(clusters.len())
-        );
+        return match clusters.len() {
+            1 => format!("The cluster observes no resource index yet; {who}"),
+            number => format!("None of {number} clusters observes a resource index yet; {who}"),
+        };
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     // The sort is stable. With equal counts, the shorter index comes first, so that 2 comes before 10.

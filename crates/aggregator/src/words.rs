@@ -1,6 +1,7 @@
 //! All reasons and messages.
 
 use windlass_api::conditions::{Reason, Stage, Status};
+use windlass_api::text;
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
@@ -37,44 +38,43 @@ pub fn message(stage: Stage, status: Status, clusters: &str) -> String {
             "No report yet whether the rollout has started on"
         }
         (Stage::RolloutStarted, Status::False) => "The rollout has not started yet on",
-        (Stage::RolloutStarted, Status::True) => "The rollout has started on all",
+        (Stage::RolloutStarted, Status::True) => "The rollout has started on",
         (Stage::Overridden, Status::Unknown) => "Overrides are not applied yet for",
         (Stage::Overridden, Status::False) => "Overrides can't be applied for",
-        (Stage::Overridden, Status::True) => "Overrides are applied for all",
+        (Stage::Overridden, Status::True) => "Overrides are applied for",
         (Stage::WorkSynchronized, Status::Unknown) => "The resources have not been sent yet to",
         (Stage::WorkSynchronized, Status::False) => "The resources could not be sent to",
-        (Stage::WorkSynchronized, Status::True) => "The resources have been sent to all",
+        (Stage::WorkSynchronized, Status::True) => "The resources have been sent to",
         (Stage::Applied, Status::Unknown) => "No report yet whether resources are applied on",
         (Stage::Applied, Status::False) => {
             "Some resources are not applied (see failedPlacements) on"
         }
-        (Stage::Applied, Status::True) => "Resources are applied on all",
+        (Stage::Applied, Status::True) => "Resources are applied on",
         (Stage::Available, Status::Unknown) => "No report yet whether resources are available on",
         (Stage::Available, Status::False) => {
             "Some resources are not available (see failedPlacements) on"
         }
-        (Stage::Available, Status::True) => "Resources are available on all",
+        (Stage::Available, Status::True) => "Resources are available on",
         (Stage::DiffReported, Status::Unknown) => "No report yet about differences on",
         (Stage::DiffReported, Status::False) => "Some differences are not reported on",
-        (Stage::DiffReported, Status::True) => "Differences are reported for all",
+        (Stage::DiffReported, Status::True) => "Differences are reported for",
     };
     format!("{what} {clusters}")
 }
 
-/// "5 cluster(s): a, b, c and 2 more". The names must be sorted.
-pub fn clusters(sorted: &[&str]) -> String {
-    let named = sorted[..sorted.len().min(NAMED)].join(", ");
-    let count = sorted.len();
-    if count > NAMED {
-        format!("{count} cluster(s): {named} and {} more", count - NAMED)
-    } else {
-        format!("{count} cluster(s): {named}")
-    }
+/// "5 clusters: a, b, c and 2 more".
+pub fn clusters(names: &[&str]) -> String {
+    format!("{}: {}", count(names.len()), text::some_of(names, NAMED))
 }
 
-/// "5 cluster(s)".
+/// "5 clusters".
 pub fn count(clusters: usize) -> String {
-    format!("{clusters} cluster(s)")
+    text::count(clusters, "cluster")
+}
+
+/// "all 5 clusters" or "1 cluster".
+pub fn all(clusters: usize) -> String {
+    format!("{}{}", text::agree(clusters, "", "all "), count(clusters))
 }
 
 /// Why a condition of a cluster's entry is Unknown.

@@ -3,6 +3,12 @@
 use std::cmp::Ordering;
 use std::fmt::Display;
 
+use crate::collections::StableSort;
+
+mod dumps;
+
+pub use self::dumps::drop_dumps;
+
 const MARK: char = '…';
 
 /// The start of a text, in at most so many bytes.
@@ -54,8 +60,14 @@ pub fn cut_chars(text: &str, chars: usize) -> String {
 }
 
 /// Removes the middle of a text that is longer than `bytes`. The start names the object, and the end has the cause
-/// and the advice.
+/// and the advice. Long values and diffs that an API server has quoted go first, because a cause may lie between them.
 pub fn fit_middle(text: &mut String, bytes: usize) {
+    if text.len() > bytes {
+        drop_dumps(text);
+    }
+    if text.len() > bytes {
+        dumps::drop_diff(text);
+    }
     if text.len() <= bytes {
         return;
     }
@@ -65,12 +77,78 @@ pub fn fit_middle(text: &mut String, bytes: usize) {
     text.replace_range(head..tail, MARK.encode_utf8(&mut [0; 4]));
 }
 
+/// A copy of a message that is shortened like [`fit_middle`].
+#[must_use]
+pub fn shortened(message: &str, bytes: usize) -> String {
+    let mut message = message.to_owned();
+    fit_middle(&mut message, bytes);
+    message
+}
+
 /// "1 cluster" or "3 clusters", for a noun whose plural ends in "s".
 #[must_use]
 pub fn count(number: impl Display, noun: &str) -> String {
-    let number = number.to_string();
-    let plural = if number == "1" { "" } else { "s" };
-    format!("{number} {noun}{plural}")
+    format!("{number} {noun}{}", agree(&number, "", "s"))
+}
+
+/// The words that agree with a number: `one` for 1, otherwise `many`.
+#[must_use]
+pub fn agree<'a>(number: impl Display, one: &'a str, many: &'a str) -> &'a str {
+    if number.to_string() == "1" { one } else { many }
+}
+
+/// "1 cluster is" or "3 clusters are".
+#[must_use]
+pub fn count_are(number: impl Display, noun: &str) -> String {
+    format!("{} {}", count(&number, noun), agree(&number, "is", "are"))
+}
+
+/// "1 of 3 clusters is", "2 of 3 clusters are" or "0 of 1 cluster is".
+#[must_use]
+pub fn part_are(part: impl Display, total: impl Display, noun: &str) -> String {
+    let verb = agree(&part, "is", agree(&total, "is", "are"));
+    format!("{part} of {} {verb}", count(total, noun))
+}
+
+/// "a, b and 3 more": at most so many names, in [`natural_order`], and the number of the others.
+#[must_use]
+pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> String {
+    fn listed(mut names: Vec<String>, most: usize) -> String {
+        names.stable_sort_by(|a, b| natural_order(a, b));
+        let named = names[..names.len().min(most)].join(", ");
+        match names.len().saturating_sub(most) {
+            0 => named,
+            more => format!("{named} and {more} more"),
+        }
+    }
+    listed(
+        names.into_iter().map(|name| name.to_string()).collect(),
+        most,
+    )
+}
+
+/// All names in [`natural_order`], with commas between them.
+#[must_use]
+pub fn list(names: impl IntoIterator<Item = impl ToString>) -> String {
+    some_of(names, usize::MAX)
+}
+
+/// A key that sorts a name in [`natural_order`].
+#[must_use]
+pub fn natural(name: &str) -> impl Ord + use<> {
+    #[derive(PartialEq, Eq)]
+    struct Key(String);
+    impl Ord for Key {
+        fn cmp(&self, other: &Self) -> Ordering {
+            natural_order(&self.0, &other.0)
+        }
+    }
+    impl PartialOrd for Key {
+        fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+            Some(self.cmp(other))
+        }
+    }
+    Key(name.to_owned())
 }
 
 /// Orders names as people do: `member-2` comes before `member-10`. Only equal names compare as equal.
@@ -103,6 +181,31 @@ mod tests {
             counts,
             ["0 clusters", "1 cluster", "2 clusters", "11 clusters"]
         );
+    }
+
+    #[test]
+    fn verbs_agree_with_their_numbers() {
+        for (text, expected) in [
+            (count_are(0, "object"), "0 objects are"),
+            (count_are(1, "object"), "1 object is"),
+            (count_are(21, "object"), "21 objects are"),
+            (part_are(0, 1, "replica"), "0 of 1 replica is"),
+            (part_are(1, 1, "replica"), "1 of 1 replica is"),
+            (part_are(0, 3, "replica"), "0 of 3 replicas are"),
+            (part_are(1, 3, "replica"), "1 of 3 replicas is"),
+            (part_are(2, 3, "replica"), "2 of 3 replicas are"),
+        ] {
+            assert_eq!(text, expected);
+        }
+    }
+
+    #[test]
+    fn lists_are_sorted_before_they_are_cut() {
+        let names = ["m-10", "m-2", "m-1"];
+        assert_eq!(some_of(names, 2), "m-1, m-2 and 1 more");
+        assert_eq!(some_of(names, 3), "m-1, m-2, m-10");
+        assert_eq!(list(names), "m-1, m-2, m-10");
+        assert!(natural("m-2") < natural("m-10"));
     }
 
     #[test]

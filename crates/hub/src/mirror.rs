@@ -271,7 +271,12 @@ fn in_hubs_generations(status: &mut Value, member: Option<i64>, hub: i64, is_cur
 }
 
 fn message(count: usize) -> String {
-    format!("The statuses of {count} object(s) on the cluster are copied to the hub's objects")
+    match count {
+        1 => "The status of 1 object on the cluster is copied to the hub's object".to_owned(),
+        _ => format!(
+            "The statuses of {count} objects on the cluster are copied to the hub's objects"
+        ),
+    }
 }
 
 /// Kinds whose status controls something on the hub itself: its content, what can be created there, or the fleet.

@@ -9,7 +9,7 @@ use windlass_api::placement::{
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
-use windlass_api::text::{cut, cut_counted};
+use windlass_api::text::{count, cut, cut_counted};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
@@ -58,13 +58,11 @@ impl Lists<'_> {
         let surplus = truncate(self.failed) + truncate(self.drifted) + truncate(self.diffed);
         let more = self.shrink().unwrap_or_default();
         let counts = [
-            (before.objects + surplus + more.objects, "object(s)"),
-            (before.differences + more.differences, "difference(s)"),
+            (before.objects + surplus + more.objects, "object"),
+            (before.differences + more.differences, "difference"),
         ];
         let counts = counts.into_iter().filter(|(number, _)| *number > 0);
-        let words: Vec<String> = counts
-            .map(|(number, what)| format!("{number} {what}"))
-            .collect();
+        let words: Vec<String> = counts.map(|(number, what)| count(number, what)).collect();
         let words = Some(words.join(" and ")).filter(|words| !words.is_empty())?;
         Some(format!("{words} {OMITTED}"))
     }

@@ -80,14 +80,14 @@ fn messages_are_cut_then_values_then_objects() {
             cm(1, 10, &[(5, 10); 5000]),
             1,
             false,
-            Some("9968 difference(s) omitted"),
+            Some("9968 differences omitted"),
         ),
         (
             "all of it",
             cm(100, kib, &[(300, kib); 8]),
             72,
             true,
-            Some("object(s) omitted"),
+            Some("objects omitted"),
         ),
     ] {
         let (status, message) = status(given, false);

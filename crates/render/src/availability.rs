@@ -23,6 +23,7 @@
 use jiff::Timestamp;
 use kube_core::DynamicObject;
 use serde_json::{Value, json};
+use windlass_api::text;
 use windlass_status::health;
 use windlass_status::kstatus::Status;
 
@@ -144,7 +145,7 @@ fn refused(live: &DynamicObject) -> Option<String> {
 
 fn cut(text: &str) -> String {
     let mut text = text.to_owned();
-    windlass_api::text::cut(&mut text, WHY_LIMIT);
+    text::cut(&mut text, WHY_LIMIT);
     text
 }
 
@@ -189,7 +190,9 @@ fn deployment(live: &DynamicObject) -> Availability {
         && number(live, "/status/unavailableReplicas") == 0;
     verdict(ready, || {
         let why = refused(live).map_or(String::new(), |why| format!(": {why}"));
-        format!("{available} of {wanted} replicas are available, {updated} are up to date{why}")
+        let replicas = text::part_are(available, wanted, "replica");
+        let are = text::agree(updated, "is", "are");
+        format!("{replicas} available, {updated} {are} up to date{why}")
     })
 }
 
@@ -218,7 +221,8 @@ fn stateful_set(live: &DynamicObject) -> Availability {
         } else {
             ", and its update is in progress"
         };
-        format!("{available} of {wanted} replicas are available{update}{EVENTS}")
+        let replicas = text::part_are(available, wanted, "replica");
+        format!("{replicas} available{update}{EVENTS}")
     })
 }
 
@@ -233,7 +237,8 @@ fn daemon_set(live: &DynamicObject) -> Availability {
     let updated = number(live, "/status/currentNumberScheduled")
         == number(live, "/status/updatedNumberScheduled");
     verdict(available == wanted && updated, || {
-        format!("{available} of {wanted} pods are available{EVENTS}")
+        let pods = text::part_are(available, wanted, "pod");
+        format!("{pods} available{EVENTS}")
     })
 }
 

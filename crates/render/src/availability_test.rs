@@ -45,7 +45,7 @@ fn refused_pods() {
     };
     let progressing = json!({"type": "Progressing", "status": "True", "reason": "NewReplicaSetCreated",
                              "message": "Created new replica set \"web-6d4cf56db6\""});
-    let counts = "0 of 1 replicas are available, 0 are up to date";
+    let counts = "0 of 1 replica is available, 0 are up to date";
     let says = |why: &str| Some(format!("{counts}: {why}"));
     let bare = |conditions: Value| {
         json!({"metadata": {"generation": 1}, "spec": {"replicas": 1},
@@ -95,7 +95,7 @@ fn refused_pods() {
         (
             "StatefulSet",
             bare(Value::Null),
-            Some(format!("0 of 1 replicas are available{EVENTS}")),
+            Some(format!("0 of 1 replica is available{EVENTS}")),
         ),
         (
             "DaemonSet",

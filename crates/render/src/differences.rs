@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use windlass_api::placement::{EnvelopeIdentifier, PatchDetail};
+use windlass_api::text;
 
 use crate::manifest::ManifestId;
 
@@ -49,7 +50,7 @@ impl FieldDiffs {
         let first = self.listed.first().map_or("", |first| &first.path);
         match self.listed.len().saturating_sub(1) + self.omitted {
             0 => first.to_owned(),
-            more => format!("{first} and {more} more field(s)"),
+            more => format!("{first} and {}", text::count(more, "more field")),
         }
     }
 }

@@ -4,6 +4,7 @@ use json_patch::jsonptr::{Pointer, PointerBuf};
 use json_patch::{AddOperation, PatchOperation, RemoveOperation, ReplaceOperation};
 use serde_json::Value;
 use windlass_api::overrides::{JsonPatchOperator, JsonPatchOverride, OverrideType};
+use windlass_api::text;
 
 use crate::error::RenderError;
 use crate::object::ObjectId;
@@ -129,9 +130,9 @@ fn explain(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
                 Ok(index) if index < items.len() => items.get(index),
                 _ => {
                     return format!(
-                        "{} is a list of {} item(s) and has no position {key:?}",
+                        "{} is a list of {} and has no position {key:?}",
                         place(&so_far),
-                        items.len()
+                        text::count(items.len(), "item")
                     );
                 }
             },

@@ -7,6 +7,7 @@ use kube_core::DynamicObject;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason, ManifestReason, SCALED_TO_ZERO, Stage, Status};
 use windlass_api::placement::{EnvelopeIdentifier, FailedResourcePlacement, ResourceIdentifier};
+use windlass_api::text;
 use windlass_status::conditions::{NewCondition, status};
 
 use crate::availability::Availability;
@@ -75,14 +76,19 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
             BindingReason::NotAllWorkHaveBeenApplied
         };
         let message = format!(
-            "{} of {total} object(s) are not applied; the first is {}: {}",
-            not_applied.len(),
+            "{} not applied; the first is {}: {}",
+            text::part_are(not_applied.len(), total, "object"),
             first.id,
             first.message
         );
         conditions.push((Stage::Applied, Status::False, reason, message));
     } else {
-        let message = format!("All {total} object(s) are applied{}", left(leftovers));
+        let message = format!(
+            "{}{} applied{}",
+            text::agree(total, "", "All "),
+            text::count_are(total, "object"),
+            left(leftovers)
+        );
         conditions.push((
             Stage::Applied,
             Status::True,
@@ -112,8 +118,8 @@ fn available(
 ) -> (Stage, Status, BindingReason, String) {
     if let Some(first) = failed.first() {
         let message = format!(
-            "{} object(s) are not available; the first is {}: {}",
-            failed.len(),
+            "{} not available; the first is {}: {}",
+            text::count_are(failed.len(), "object"),
             first.id,
             first.message
         );
@@ -364,7 +370,7 @@ mod tests {
         );
         assert_eq!(
             message,
-            &format!("2 object(s) are not available; the first is ConfigMap a: {why}")
+            &format!("2 objects are not available; the first is ConfigMap a: {why}")
         );
         let at = Timestamp::from_second(1).unwrap();
         let listed: Vec<_> = told
@@ -427,13 +433,13 @@ mod tests {
         let message = &super::conditions(&manifests, &[]).conditions[0].3;
         assert_eq!(
             message,
-            "2 of 2 object(s) are not applied; the first is ConfigMap a: why a"
+            "2 of 2 objects are not applied; the first is ConfigMap a: why a"
         );
         let left = ["x".to_owned(), "y".to_owned()];
         let message = &super::conditions(&[], &left).conditions[0].3;
         assert_eq!(
             message,
-            "All 0 object(s) are applied; no longer placed but not deleted yet: x and 1 more"
+            "All 0 objects are applied; no longer placed but not deleted yet: x and 1 more"
         );
     }
 

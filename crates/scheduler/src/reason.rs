@@ -3,6 +3,7 @@
 use windlass_api::member::Taint;
 use windlass_api::placement::TopologySpreadConstraint;
 use windlass_api::snapshot::{ClusterDecision, ClusterScore};
+use windlass_api::text;
 
 use crate::eligibility::Ineligible;
 
@@ -117,6 +118,7 @@ pub(crate) fn topology(constraint: &TopologySpreadConstraint) -> String {
     )
 }
 
+/// KubeFleet's text to the letter, so that a hub that takes over from it does not rewrite its snapshots.
 pub(crate) fn fulfilled(found: usize) -> String {
     format!(
         "found all cluster needed as specified by the scheduling policy, found {found} cluster(s)"
@@ -125,13 +127,15 @@ pub(crate) fn fulfilled(found: usize) -> String {
 
 pub(crate) fn unfulfilled(found: usize, wanted: usize) -> String {
     format!(
-        "could not find all clusters needed as specified by the scheduling policy, found {found} of {wanted} cluster(s)"
+        "could not find all clusters needed as specified by the scheduling policy, found {found} of {}",
+        text::count(wanted, "cluster")
     )
 }
 
 pub(crate) fn number_missing(found: usize) -> String {
     format!(
-        "the policy PickN has no valid numberOfClusters, so set one; the {found} cluster(s) selected so far are \
-         kept"
+        "the policy PickN has no valid numberOfClusters, so set one; the {} selected so far {} kept",
+        text::count(found, "cluster"),
+        text::agree(found, "is", "are")
     )
 }

@@ -25,6 +25,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use windlass_api::Condition;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
@@ -33,6 +34,7 @@ use windlass_api::placement::{
     FailedResourcePlacement, PerClusterPlacementStatus, PlacementStatus,
 };
 use windlass_api::scoped::Scope;
+use windlass_api::text;
 
 use crate::conditions::{find, status};
 use crate::processing::is_timeout;
@@ -184,12 +186,12 @@ fn rollout_started(
     if is.is_empty() || is == was || (was.is_empty() && agreed) {
         return None;
     }
-    let number = entries(new).count();
+    let clusters = text::count(entries(new).count(), "cluster");
     Some(Transition {
         is_warning: false,
         reason: Reason::RolloutStarted.as_str().to_owned(),
         action: "RollOut",
-        note: format!("Rolling out resource snapshot {is} to {number} cluster(s)"),
+        note: format!("Rolling out resource snapshot {is} to {clusters}"),
         cluster: None,
         index: is.to_owned(),
     })
@@ -208,8 +210,8 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
         if status(condition) != Status::True || is.is_empty() || (was_true && index(old) == is) {
             return None;
         }
-        let number = entries(new).count();
-        let note = format!("{what}: resource snapshot {is}, on {number} cluster(s)");
+        let clusters = text::count(entries(new).count(), "cluster");
+        let note = format!("{what}: resource snapshot {is}, on {clusters}");
         Some(Transition {
             note,
             ..to_event(condition, false, "RollOut", is)
@@ -258,7 +260,9 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
     }
     let mut events = Vec::new();
     for (stage, clusters) in failures {
-        for (cluster, (entry, condition)) in clusters.iter().take(NAMED) {
+        let mut named: Vec<_> = clusters.iter().collect();
+        named.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+        for (cluster, (entry, condition)) in named.into_iter().take(NAMED) {
             let index = entry.observed_resource_index.as_deref().unwrap_or_default();
             events.push(Transition {
                 note: format!(
@@ -274,7 +278,7 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
             clusters.values().next(),
         ) {
             events.push(Transition {
-                note: format!("{stage} is False on {more} more cluster(s)"),
+                note: format!("{stage} is False on {}", text::count(more, "more cluster")),
                 ..to_event(condition, true, action(stage), index(new))
             });
         }
@@ -288,21 +292,24 @@ fn leftovers(old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition>
     let before: HashMap<&str, usize> = entries(old)
         .map(|(name, entry)| (name, of(entry)))
         .collect();
-    let mut clusters = entries(new)
+    let clusters = entries(new)
         .filter(|(name, entry)| of(entry) > 0 && before.get(name).is_none_or(|n| *n == 0));
-    let (cluster, entry) = clusters.next()?;
+    let clusters: Vec<_> = clusters.collect();
+    let (cluster, entry) = *clusters
+        .iter()
+        .min_by_key(|(name, _)| text::natural(name))?;
     let first = entry.leftover_placements.iter().flatten().next()?;
-    let more = match clusters.count() {
+    let more = match clusters.len() - 1 {
         0 => String::new(),
-        more => format!("; the same on {more} more cluster(s)"),
+        more => format!("; the same on {}", text::count(more, "more cluster")),
     };
     Some(Transition {
         is_warning: true,
         reason: "ResourceNotDeleted".to_owned(),
         action: "Delete",
         note: format!(
-            "{} object(s) could not be deleted from cluster {cluster}: {}{more}",
-            of(entry),
+            "{} could not be deleted from cluster {cluster}: {}{more}",
+            text::count(of(entry), "object"),
             first.message
         ),
         cluster: Some(cluster.to_owned()),

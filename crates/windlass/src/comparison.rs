@@ -6,9 +6,11 @@ use std::sync::Arc;
 use futures::{FutureExt, Stream, StreamExt, stream};
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
 use windlass_api::placement::PatchDetail;
 use windlass_api::scoped::Placement;
+use windlass_api::text;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, Gate};
 use windlass_hub::preview::Target;
@@ -65,6 +67,8 @@ pub struct Compared {
 impl Comparison<'_> {
     /// The results, by the name of the cluster.
     pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
+        let mut targets: Vec<_> = targets.into_iter().collect();
+        targets.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
         // Boxed, because the compiler can't prove that a stream of borrowing futures can move between threads.
         let each = targets
             .into_iter()

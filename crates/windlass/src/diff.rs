@@ -8,6 +8,7 @@ use futures::StreamExt;
 use prometheus::Registry;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_api::text::count;
 use windlass_cluster::{ConnectOptions, RequestCounter, connect};
 use windlass_hub::preview::{self, HubState, Proposal};
 use windlass_member::preview::Question;
@@ -125,7 +126,11 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     }
     match incomplete {
         0 => Ok(differs),
-        number => Err(format!("the comparison is incomplete for {number} cluster(s)").into()),
+        number => Err(format!(
+            "the comparison is incomplete for {}",
+            count(number, "cluster")
+        )
+        .into()),
     }
 }
 

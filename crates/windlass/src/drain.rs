@@ -17,6 +17,7 @@ use windlass_api::eviction::{
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_api::scoped::Binding;
+use windlass_api::text;
 use windlass_api::{Condition, ObjectKey, labels, names};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
@@ -364,15 +365,16 @@ impl Drain {
 
     fn print_summary(&self, evicted: usize, stays: &[Stays]) -> Result<(), Failure> {
         let cluster = &self.cluster;
+        let evicted = text::count(evicted, "placement");
         let is_relevant = |stays: &&Stays| !stays.is_ignored(&self.args);
         if stays.is_empty() {
             print_line(&format!(
-                "{cluster} is drained: {evicted} placement(s) evicted, nothing is left. To use it again: windlass \
+                "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \
                  uncordon {cluster}"
             ));
             return Ok(());
         }
-        let mut text = format!("{evicted} placement(s) evicted from {cluster}; still there:");
+        let mut text = format!("{evicted} evicted from {cluster}; still there:");
         for stays in stays {
             text.push_str(&format!("\n  {}", stays.describe(cluster)));
         }

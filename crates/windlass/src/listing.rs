@@ -13,7 +13,9 @@ use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
+use windlass_api::text;
 use windlass_cluster::{ApiError, clock};
 
 use crate::cli::{Failure, api_failure};
@@ -118,6 +120,8 @@ struct Printer<'a> {
     listing: &'a Listing<'a>,
     sources: Vec<Source>,
     pending: Vec<Row>,
+    /// Whether the first lists are printed. They are sorted; later rows come in the order of their changes.
+    has_begun: bool,
     /// The widest cell of each column so far; none before the first output.
     widest: Option<Vec<String>>,
 }
@@ -128,6 +132,7 @@ impl<'a> Printer<'a> {
             listing,
             sources: vec![Source::default(); listing.kinds.len()],
             pending: Vec::new(),
+            has_begun: false,
             widest: None,
         }
     }
@@ -178,6 +183,10 @@ impl<'a> Printer<'a> {
     fn take(&mut self) -> Result<String, Failure> {
         if !self.sources.iter().all(|source| source.is_listed) {
             return Ok(String::new());
+        }
+        if !std::mem::replace(&mut self.has_begun, true) {
+            self.pending
+                .stable_sort_by_key(|row| text::natural(&row.name));
         }
         let rows = std::mem::take(&mut self.pending).into_iter();
         match self.listing.output {

@@ -9,6 +9,7 @@ use prometheus::Registry;
 use serde::de::DeserializeOwned;
 use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
+use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{
@@ -54,7 +55,7 @@ impl Members {
 
     /// As [`Self::of`], for a caller that has already listed them.
     pub fn new(hub: &Client, mut clusters: Vec<Arc<MemberCluster>>) -> Result<Self, Failure> {
-        clusters.stable_sort_by_key(|cluster| cluster.name_any());
+        clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name_any()));
         Ok(Self {
             hub: hub.clone(),
             clusters,

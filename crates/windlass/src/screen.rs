@@ -3,6 +3,7 @@
 use std::io::{ErrorKind, IsTerminal, Write};
 
 use jiff::Timestamp;
+use windlass_api::text;
 
 use crate::cli::Failure;
 use crate::output::{self, Output};
@@ -113,8 +114,8 @@ fn fitting(text: &str, lines: usize) -> String {
         cut.push('\n');
     }
     cut + &format!(
-        "... and {} more lines; the terminal is too small\n",
-        all - shown
+        "... and {}; the terminal is too small\n",
+        text::count(all - shown, "more line")
     )
 }
 

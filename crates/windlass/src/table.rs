@@ -1,6 +1,8 @@
 //! Tables for people.
 
 use jiff::Timestamp;
+use windlass_api::ObjectKey;
+use windlass_api::text;
 
 /// How long something has been so, as kubectl writes ages.
 pub fn age(since: Timestamp, now: Timestamp) -> String {
@@ -19,6 +21,11 @@ pub fn line(text: &str) -> String {
         .filter(|part| !part.is_empty())
         .collect::<Vec<_>>()
         .join(" ")
+}
+
+/// Sorts objects for people: by namespace, then by name, with `web-2` before `web-10`.
+pub fn by_key(key: &ObjectKey) -> impl Ord + use<> {
+    (text::natural(&key.namespace), text::natural(&key.name))
 }
 
 /// A row.

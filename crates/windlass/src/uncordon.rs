@@ -4,6 +4,7 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
+use windlass_api::text;
 use windlass_cluster::ApiError;
 use windlass_rollout::is_over;
 
@@ -62,9 +63,13 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .collect();
     if !waiting.is_empty() {
         print_line(&format!(
-            "{} eviction(s) from it still wait, and will run once they are allowed; to cancel them:\n  kubectl \
-             delete crpe {}{}",
-            waiting.len(),
+            "{} from it still {}:\n  kubectl delete crpe {}{}",
+            text::count(waiting.len(), "eviction"),
+            text::agree(
+                waiting.len(),
+                "waits, and will run once it is allowed; to cancel it",
+                "wait, and will run once they are allowed; to cancel them"
+            ),
             waiting.join(" "),
             same_hub::flags()
         ));

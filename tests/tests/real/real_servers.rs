@@ -54,7 +54,7 @@ spec:
     eventually("the placement says why", || {
         let path = "{.status.placementStatuses[?(@.clusterName==\"member-1\")].failedPlacements[*].condition.message}";
         let told = fleet.get("hub", "crp full", path);
-        told.contains("0 of 1 replicas are available") && told.contains("exceeded quota: q")
+        told.contains("0 of 1 replica is available") && told.contains("exceeded quota: q")
     });
 }
 

@@ -329,7 +329,7 @@ fn a_cluster_leaves_while_somebody_writes(Hubs { old: members, new }: &Hubs) {
     });
     let said = new.leave("member-1", &[]).unwrap();
     assert!(
-        said.contains("18 placed object(s) remain on the cluster without an owner"),
+        said.contains("18 placed objects remain on the cluster without an owner"),
         "{said}"
     );
     for writer in writers {

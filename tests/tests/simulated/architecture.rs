@@ -39,6 +39,7 @@ pub(crate) fn tests() -> Vec<Group> {
         every_test_program_is_one_that_hack_test_runs,
         every_select_is_biased,
         a_select_without_bias_is_found,
+        no_message_has_a_plural_in_brackets,
         modules::a_cycle_is_found_whatever_hides_it,
     };
     vec![list.build()]
@@ -220,4 +221,29 @@ fn a_select_without_bias_is_found() {
     for (text, expected) in cases {
         assert_eq!(selects(text), expected, "{text}");
     }
+}
+
+/// Messages say "1 cluster" and "3 clusters"; `windlass_api::text` has the functions for that.
+fn no_message_has_a_plural_in_brackets() {
+    // KubeFleet's message, and kubectl's heading.
+    let quoted = ["found all cluster needed as specified", "\"Port(s)\""];
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(root().join("crates")).unwrap() {
+        let source = entry.unwrap().path().join("src");
+        let mut files = Vec::new();
+        sources(&source, &mut files);
+        files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
+        for file in files {
+            let text = std::fs::read_to_string(&file).unwrap();
+            let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+            let lines = product.lines().filter(|line| {
+                ["(s)", "(es)", "(ies)"]
+                    .iter()
+                    .any(|end| line.contains(end))
+                    && !quoted.iter().any(|text| line.contains(text))
+            });
+            found.extend(lines.map(|line| format!("{}: {}", file.display(), line.trim())));
+        }
+    }
+    assert!(found.is_empty(), "{found:#?}");
 }

@@ -500,7 +500,7 @@ fn an_unreachable_cluster_leaves_things_behind_and_says_so(fleet: &mut Fleet) {
         .leave("member-3", &["--purge", "--timeout", "2"])
         .unwrap_err();
     assert!(
-        said.contains("the cluster can't be reached and still has resources of 3 placement(s): ")
+        said.contains("the cluster can't be reached and still has resources of 3 placements: ")
             && said.contains("windlass leave member-3 --force"),
         "{said}"
     );

@@ -162,7 +162,7 @@ fn what_is_under_way_and_what_failed_show_per_cluster(fleet: &Fleet) {
         assert_eq!(available(fleet, member, "status"), "False");
         assert_eq!(
             available(fleet, member, "message"),
-            format!("1 object(s) are not available; the first is Site shop/a: {why}")
+            format!("1 object is not available; the first is Site shop/a: {why}")
         );
     }
     assert_eq!(condition(fleet, "shop", "Available", "status"), "False");
@@ -356,7 +356,7 @@ fn a_rollout_holds_at_a_cluster_that_fails(fleet: &Fleet) {
         &[("Ready", "False", "Slow", "")],
     );
     eventually("more is said of the cluster", || {
-        available(fleet, first, "message").starts_with("2 object(s) are not available")
+        available(fleet, first, "message").starts_with("2 objects are not available")
     });
     assert_eq!(
         (size(fleet, first), size(fleet, other)),

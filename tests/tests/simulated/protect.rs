@@ -346,7 +346,7 @@ fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
     let status = ["status", "--kubeconfig", &kubeconfig.to_string_lossy()];
     let status = fleet.windlass(&status).unwrap();
     assert!(
-        status.contains("lost does not exist") && status.contains("on 2 cluster(s)"),
+        status.contains("lost does not exist") && status.contains("on 2 clusters"),
         "{status}"
     );
     fleet.apply("hub", &placement(name));
@@ -444,7 +444,7 @@ fn a_deleted_kind_takes_nothing_along(fleet: &Fleet) {
     fleet.kubectl("hub", &format!("delete crd {crd} --timeout=60s"));
     eventually("it is reported", || {
         let told = events(fleet, "PlacementKindDeleted", name);
-        told.len() == 1 && told[0].contains("2 cluster(s)")
+        told.len() == 1 && told[0].contains("2 clusters")
     });
     drop(fleet.settled(|_| true));
     println!(

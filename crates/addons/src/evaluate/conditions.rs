@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use windlass_api::conditions::Status;
+use windlass_api::text;
 use windlass_status::NewCondition;
 
 use super::{Attempt, Credentials, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED, is};
@@ -189,8 +190,8 @@ fn synced(inputs: &Inputs<'_>) -> Option<(Status, Why)> {
             let pending = found.as_ref().map(|found| &found.pending);
             if let Some(pending) = pending.filter(|pending| pending.number > 0) {
                 message += &format!(
-                    " {} version(s) have not been read yet; the hub continues with them next time",
-                    pending.number
+                    " {} not read yet; the hub continues next time",
+                    text::count_are(pending.number, "version")
                 );
                 message += &match &pending.cause {
                     Some(cause) => format!(". Last error: {cause}"),

@@ -312,7 +312,7 @@ fn rows_27_to_29_external_disagreement() {
         ],
     );
     assert!(
-        message.contains("index 0 on 1 cluster(s), none on 1 cluster(s); "),
+        message.contains("index 0 on 1 cluster, none on 1 cluster; "),
         "{message}"
     );
 
@@ -330,7 +330,7 @@ fn rows_27_to_29_external_disagreement() {
         ],
     );
     assert!(
-        message.contains("index 0 on 2 cluster(s), index 1 on 1 cluster(s)"),
+        message.contains("index 0 on 2 clusters, index 1 on 1 cluster"),
         "{message}"
     );
 }
@@ -556,6 +556,6 @@ fn messages_name_clusters() {
     let conditions = world.run(1).status.conditions.unwrap_or_default();
     assert_eq!(
         conditions[1].message,
-        "The rollout has not started yet on 5 cluster(s): a, b, c and 2 more"
+        "The rollout has not started yet on 5 clusters: a, b, c and 2 more"
     );
 }

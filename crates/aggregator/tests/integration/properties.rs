@@ -230,7 +230,7 @@ proptest! {
         prop_assert_eq!(listed + result.omitted_clusters, chosen);
         let scheduled = result.status.conditions.iter().flatten().next().map(|c| c.message.clone());
         let told = scheduled.unwrap_or_default()
-            .contains(&format!("{} cluster(s) omitted to limit the size of the status", result.omitted_clusters));
+            .contains(&format!("{} omitted to limit the size of the status", windlass_api::text::count(result.omitted_clusters, "cluster")));
         prop_assert_eq!(told, result.omitted_clusters > 0);
         prop_assert_eq!(windlass_aggregator::omitted_clusters(&result.status), result.omitted_clusters);
         prop_assert_eq!(result.clusters, everything.clusters);
@@ -302,7 +302,7 @@ fn resources_get_half_the_room() {
     assert_eq!(result.omitted_resources, 1);
     let message = &result.status.conditions.unwrap_or_default()[0].message;
     assert!(
-        message.ends_with("; 1 resource(s) omitted to limit the size of the status"),
+        message.ends_with("; 1 resource omitted to limit the size of the status"),
         "{message}"
     );
 }

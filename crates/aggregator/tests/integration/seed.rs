@@ -25,7 +25,7 @@ fn each_cluster_tells_its_own_index() {
     let conditions = result.status.conditions.unwrap_or_default();
     assert_eq!(
         conditions[1].message,
-        "The rollout has not started yet on 1 cluster(s): member2"
+        "The rollout has not started yet on 1 cluster: member2"
     );
 }
 

@@ -8,6 +8,7 @@ use windlass_addons::version::Loose;
 use windlass_api::ObjectKey;
 use windlass_api::addon::placed::UpdatePolicy;
 use windlass_api::addon::{Addon, AddonChart, AddonStatus, ChartVersion};
+use windlass_api::text;
 use windlass_cluster::clock;
 use windlass_status::conditions::{find, is_true};
 
@@ -184,8 +185,9 @@ fn why_not(
         (error, chart.and_then(|chart| chart.spec.omitted_versions))
     {
         message = format!(
-            "{message}; the AddonChart omits {omitted} older versions. To use one of them, write it exactly as the \
-             repository does, or raise spec.maxVersions of AddonRepository {name}"
+            "{message}; the AddonChart omits {}. To use an omitted version, write it exactly as the \
+             repository does, or raise spec.maxVersions of AddonRepository {name}",
+            text::count(omitted, "older version")
         );
     }
     Outcome::Refused(Why::new("VersionNotFound", message))

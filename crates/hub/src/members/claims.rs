@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_api::text;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer, clock, testing};
@@ -204,18 +205,20 @@ fn with_kept(
     kept: &Kept,
     now: Timestamp,
 ) -> Option<MemberClusterStatus> {
+    let remain = format!(
+        "{} {} on the cluster without an owner",
+        text::count(kept.number, "placed object"),
+        text::agree(kept.number, "remains", "remain")
+    );
     let (status, reason, message) = match (kept.number, kept.broken.as_slice()) {
         (0, []) => return next,
-        (number, []) => {
-            let message =
-                format!("{number} placed object(s) remain on the cluster without an owner");
-            (Status::True, "ObjectsKept", message)
-        }
-        (number, broken) => {
+        (_, []) => (Status::True, "ObjectsKept", remain),
+        (_, broken) => {
             let message = format!(
-                "{number} placed object(s) remain on the cluster without an owner; {} were not kept as promised: {}",
+                "{remain}; {} {} not kept as promised: {}",
                 broken.len(),
-                broken.get(..20).unwrap_or(broken).join(", ")
+                text::agree(broken.len(), "was", "were"),
+                text::some_of(broken, 20)
             );
             (Status::False, "ObjectsNotKept", message)
         }

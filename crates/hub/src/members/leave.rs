@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::scoped::Binding;
+use windlass_api::text;
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
@@ -213,8 +214,8 @@ impl Members {
                     placements(bindings)
                 ),
                 Some(problem) => format!(
-                    "Leaving: the cluster can't be reached and still has resources of {} placement(s): {problem}",
-                    bindings.len()
+                    "Leaving: the cluster can't be reached and still has resources of {}: {problem}",
+                    text::count(bindings.len(), "placement")
                 ),
             };
             self.report_leaving(cluster, Leaving::Left, &message)
@@ -446,7 +447,7 @@ pub(super) fn rights_stay(problem: &str) -> String {
 
 /// The placements of bindings, and what their removal waits for, for a message.
 pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
-    let mut names: Vec<String> = bindings
+    let names: Vec<String> = bindings
         .iter()
         .filter_map(|binding| {
             let name = placement_of(&**binding)?;
@@ -456,15 +457,8 @@ pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
             })
         })
         .collect();
-    names.sort();
-    let more = names.len().saturating_sub(NAMED);
-    names.truncate(NAMED);
-    let tail = if more > 0 {
-        format!(" and {more} more")
-    } else {
-        String::new()
-    };
-    format!("placement(s) {}{tail}", names.join(", "))
+    let noun = text::agree(names.len(), "placement", "placements");
+    format!("{noun} {}", text::some_of(names, NAMED))
 }
 
 /// Names of which one belongs to a placement's AppliedWork.

@@ -4,8 +4,10 @@
 use std::fmt;
 
 use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
+use windlass_api::text;
 
 /// Group of the envelopes.
 const FLEET_GROUP: &str = "placement.kubernetes-fleet.io";
@@ -75,12 +77,13 @@ impl fmt::Display for LeftBehind {
 #[must_use]
 pub fn list(left: &[LeftBehind]) -> String {
     let mut left: Vec<&LeftBehind> = left.iter().collect();
-    left.sort();
+    left.stable_sort_by_key(|one| text::natural(&one.to_string()));
     let mut text = String::new();
     for (index, one) in left.iter().enumerate() {
         let one = one.to_string();
         if text.len() + one.len() > LONGEST {
-            return format!("{text}; and {} more AppliedWorks", left.len() - index);
+            let more = text::count(left.len() - index, "more AppliedWork");
+            return format!("{text}; and {more}");
         }
         if !text.is_empty() {
             text.push_str("; ");

@@ -27,10 +27,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::Binding;
+use windlass_api::text;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::refused;
@@ -415,7 +417,7 @@ impl Members {
 
 /// Lists placements, and explains the problem of the first one for which it is known.
 fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
-    left.sort();
+    left.stable_sort_by_key(|(name, _)| text::natural(name));
     let names: Vec<&str> = left.iter().map(|(name, _)| name.as_str()).collect();
     let named = names.get(..NAMED).unwrap_or(&names).join(", ");
     let number = (!left.is_empty()).then_some(left.len())?;
@@ -425,7 +427,8 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
     let problem = known.map_or_else(String::new, |(name, why)| {
         format!("; {name}: {why}; fix that, or remove {name} from the cluster, which deletes its data there")
     });
-    Some(format!("{number} placement(s), {named}{problem}"))
+    let placements = text::count(number, "placement");
+    Some(format!("{placements}, {named}{problem}"))
 }
 
 /// The status without the condition of a current change, if it has one. The condition stays if it reports leftovers
@@ -511,11 +514,11 @@ mod tests {
         let bad = Some("no such path");
         for (left, expected) in [
             (vec![], None),
-            (vec![("b", None), ("a", None)], Some("2 placement(s), a, b")),
+            (vec![("b", None), ("a", None)], Some("2 placements, a, b")),
             (
                 vec![("d", bad), ("c", None), ("b", None), ("a", None)],
                 Some(
-                    "4 placement(s), a, b, c; d: no such path; fix that, or remove d from the cluster, which deletes its data there",
+                    "4 placements, a, b, c; d: no such path; fix that, or remove d from the cluster, which deletes its data there",
                 ),
             ),
         ] {

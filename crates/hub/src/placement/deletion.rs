@@ -18,6 +18,7 @@ use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
+use windlass_api::text;
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
@@ -270,9 +271,10 @@ fn waits_for(placement: &Placement) -> Option<&OwnerReference> {
 
 /// The event that a placement is deleted together with its CustomResourceDefinition.
 fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
+    let clusters = text::count(clusters, "cluster");
     let note = format!(
         "CustomResourceDefinition {} is being deleted, together with all its placements. The resources of this \
-         placement stay on {clusters} cluster(s). To manage them again, install the CustomResourceDefinition and \
+         placement stay on {clusters}. To manage them again, install the CustomResourceDefinition and \
          recreate the placement",
         crd_of::<Placement>(&Scope::of(placement))
     );
@@ -281,9 +283,10 @@ fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
 
 /// The event that a placement is deleted because its Addon is missing.
 fn left_by_addon(addon: &str, clusters: usize) -> Transition {
+    let clusters = text::count(clusters, "cluster");
     let note = format!(
         "The placement belongs to Addon {addon}, which does not exist, and the hub has no record that somebody \
-         deleted the Addon. The placed resources stay on {clusters} cluster(s). To manage them again, recreate the \
+         deleted the Addon. The placed resources stay on {clusters}. To manage them again, recreate the \
          Addon. To delete them and their data: windlass orphans"
     );
     left("AddonMissing", note)

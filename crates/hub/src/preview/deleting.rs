@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::scoped::Binding;
+use windlass_api::text;
 use windlass_api::work::RemovalMode;
 use windlass_api::{Condition, Time, labels};
 use windlass_plan::placement::waiting::{wait_reason, waiting};
@@ -82,7 +83,8 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
     let mut clusters: Vec<Leaving> = bindings
         .map(|binding| leaving(live, &members, binding))
         .collect();
-    clusters.sort();
+
+    clusters.stable_sort_by_key(|leaving| text::natural(&leaving.name));
     let ours = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
     let foreign = placement.finalizers().iter();
     let foreign = foreign.filter(|finalizer| !ours.contains(&finalizer.as_str()));

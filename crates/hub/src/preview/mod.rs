@@ -28,6 +28,7 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
@@ -438,7 +439,7 @@ fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
         });
     }
     let mut all: Vec<Cluster> = known.into_values().collect();
-    all.stable_sort_by_key(|cluster| cluster.fate);
+    all.stable_sort_by_key(|cluster| (cluster.fate, text::natural(&cluster.name)));
     all
 }
 

@@ -383,7 +383,7 @@ fn a_placement_that_is_being_deleted_says_so_and_what_it_means() {
     assert!(
         condition
             .message
-            .starts_with("Waiting for 3 cluster(s) to remove")
+            .starts_with("Waiting for 3 clusters to remove")
     );
 
     // The deletion has started, and the spec changes in the meantime. The change still applies.

@@ -4,6 +4,7 @@
 //! must wait for the budget like any other. If the budget never recovers, timing decides whether it is updated.
 
 use kube::ResourceExt;
+use windlass_api::text;
 use windlass_plan::placement::bindings::Digests;
 use windlass_plan::placement::plan;
 
@@ -27,7 +28,7 @@ pub fn timing_warning(live: &HubState, rollout: &Rollout) -> Option<String> {
             racing.push(binding.spec.target_cluster.as_str());
         }
     }
-    let first = racing.iter().min()?;
+    let first = racing.iter().min_by_key(|name| text::natural(name))?;
     let clusters = match racing.len() - 1 {
         0 => format!("cluster {first} is"),
         others => format!("cluster {first} and {others} more are"),

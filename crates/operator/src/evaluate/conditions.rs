@@ -1,6 +1,7 @@
 //! The conditions and messages for each row of the status table.
 
 use windlass_api::conditions::Status::{self, False, True, Unknown};
+use windlass_api::text;
 
 use super::deployment::Observed;
 use super::{ConditionDraft, Failure, Pass, Row, View};
@@ -116,7 +117,10 @@ fn valid_message(row: Row, why: &str) -> &str {
 fn counts(view: &View<'_>, observed: Observed<'_>) -> String {
     match view.runtime.spec.desired_replicas() {
         0 => "the spec asks for no replicas".to_owned(),
-        desired => format!("{} of {desired} replicas are available", observed.available),
+        desired => format!(
+            "{} available",
+            text::part_are(observed.available, desired, "replica")
+        ),
     }
 }
 
@@ -139,13 +143,17 @@ fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
         (Row::NoDeployment, _) => "its Deployment does not exist yet".to_owned(),
         (Row::AtZero, _) => "the spec asks for no replicas, and none run".to_owned(),
         (Row::ToZero, _) => format!(
-            "the spec asks for no replicas; {} are still ready and {} still available",
-            observed.ready, observed.available
+            "the spec asks for no replicas; {} {} still ready and {} still available",
+            observed.ready,
+            text::agree(observed.ready, "is", "are"),
+            observed.available
         ),
         (Row::DeadlineExceeded, _) => format!(
-            "its Deployment exceeded its progress deadline, with {} of {desired} replicas ready and {} updated; \
+            "its Deployment exceeded its progress deadline, with {} of {} ready and {} updated; \
              check its Pods: image, Secret keys, probes, nodes",
-            observed.ready, observed.updated
+            observed.ready,
+            text::count(desired, "replica"),
+            observed.updated
         ),
         (Row::ReplicaFailure, _) => format!(
             "its Deployment can't create Pods: {}",
@@ -154,6 +162,7 @@ fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
         (Row::Unobserved, _) => {
             "its Deployment was changed; waiting for the cluster to process the change".to_owned()
         }
+        (Row::RolledOut, _) if desired == 1 => "1 replica is ready".to_owned(),
         (Row::RolledOut, _) => format!("all {desired} replicas are ready"),
         (Row::RollingOut | Row::CheckFailed | Row::SecretMissing | Row::ApplyFailed, _) => {
             let paused = if observed.is_paused {
@@ -162,8 +171,13 @@ fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
                 ""
             };
             format!(
-                "{} of {desired} replicas are updated, {} are ready and {} available, {} exist{paused}",
-                observed.updated, observed.ready, observed.available, observed.replicas
+                "{} updated, {} {} ready and {} available, {} {}{paused}",
+                text::part_are(observed.updated, desired, "replica"),
+                observed.ready,
+                text::agree(observed.ready, "is", "are"),
+                observed.available,
+                observed.replicas,
+                text::agree(observed.replicas, "exists", "exist")
             )
         }
     }

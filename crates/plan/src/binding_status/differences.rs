@@ -9,6 +9,7 @@ use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
 };
+use windlass_api::text;
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::time;
@@ -34,8 +35,8 @@ pub(super) fn diff_reported(
             Status::False,
             BindingReason::NotAllWorkHaveDiffReported,
             format!(
-                "{} object(s) are not compared; the first is {id}: {why}",
-                failed.count()
+                "{} not compared; the first is {id}: {why}",
+                text::count_are(failed.count(), "object")
             ),
         ),
     };
@@ -48,8 +49,10 @@ fn message(differences: &[ObjectDiff]) -> String {
     match fields.filter(|fields| fields.is_degraded).count() {
         0 => message,
         number => format!(
-            "{message}; the result is an estimate for {number} object(s), because the cluster rejects their dry \
-             run; windlass diff says why"
+            "{message}; the result is an estimate for {}, because the cluster rejects {} dry run; windlass diff \
+             says why",
+            text::count(number, "object"),
+            text::agree(number, "its", "their")
         ),
     }
 }

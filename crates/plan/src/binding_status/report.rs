@@ -7,6 +7,7 @@ use windlass_api::conditions::{
 };
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_api::text;
 use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;
@@ -84,7 +85,7 @@ impl Report<'_> {
             ),
             number => (
                 BindingReason::OverriddenSucceeded,
-                format!("{number} override(s) are applied"),
+                format!("{} applied", text::count_are(number, "override")),
             ),
         };
         self.condition(Stage::Overridden, Status::True, reason, message);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
@@ -97,9 +97,15 @@ fn unreachable(cluster: &str) -> String {
 }
 
 fn listed(waits: &BTreeMap<&str, String>) -> String {
+    let mut waits: Vec<_> = waits.iter().collect();
+    waits.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
     let explained = waits.iter().take(EXPLAINED);
     let explained = explained.map(|(cluster, wait)| format!("{cluster} ({wait})"));
-    let named = waits.keys().skip(EXPLAINED).take(NAMED);
+    let named = waits
+        .iter()
+        .skip(EXPLAINED)
+        .take(NAMED)
+        .map(|(cluster, _)| cluster);
     let all: Vec<String> = explained.chain(named.map(ToString::to_string)).collect();
     match waits.len() - all.len() {
         0 => all.join(", "),

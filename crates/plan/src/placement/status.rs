@@ -16,6 +16,7 @@ use windlass_api::conditions::{SCHEDULED, Status};
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
 use windlass_status::conditions::{NewCondition, find, remove, set};
 use windlass_status::defaults::rollout_type;
 use windlass_status::transitions::{
@@ -495,17 +496,10 @@ fn notes(picture: &Picture) -> Vec<String> {
             })
             .collect();
         if !left.is_empty() {
-            let more = left.len().saturating_sub(LEFT_NAMED);
-            let named: Vec<String> = left.into_iter().take(LEFT_NAMED).collect();
-            let tail = if more > 0 {
-                format!(" and {more} more")
-            } else {
-                String::new()
-            };
             notes.push(format!(
                 "clusters that are no longer selected keep their resources until you delete their bindings, which \
-                 deletes the resources and their data: {}{tail}",
-                named.join(", ")
+                 deletes the resources and their data: {}",
+                 text::some_of(left, LEFT_NAMED)
             ));
         }
     }

@@ -8,6 +8,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
 use windlass_api::labels;
 use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::text;
 use windlass_status::conditions::{NewCondition, find};
 use windlass_status::transitions::{DELETION_IN_PROGRESS, DELETION_PROTECTED};
 
@@ -22,19 +23,18 @@ const REMOVING: &str = "removing";
 
 /// Why the deletion of a protected placement does not continue.
 fn held(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
+    let clusters = text::count(bindings.len(), "cluster");
     if removal::abandons(placement) {
         return format!(
-            "Protected: the placed resources stay on {} cluster(s). To finish the deletion, remove the annotation {}. \
+            "Protected: the placed resources stay on {clusters}. To finish the deletion, remove the annotation {}. \
              The resources then keep running without a placement",
-            bindings.len(),
             labels::DELETION_PROTECTION
         );
     }
     format!(
-        "Protected: the placed resources stay on {} cluster(s). To delete them there, with any data in them, remove \
+        "Protected: the placed resources stay on {clusters}. To delete them there, with any data in them, remove \
          the annotation {}. To keep them running without a placement, first set \
          spec.strategy.deleteStrategy.propagationPolicy to Abandon",
-        bindings.len(),
         labels::DELETION_PROTECTION
     )
 }
@@ -59,26 +59,18 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
             )
         })
         .collect_map();
-    let named: Vec<String> = waits
+    let named = waits
         .iter()
-        .take(NAMED)
-        .map(|(cluster, reason)| format!("{cluster} ({reason})"))
-        .collect();
-    let more = waits.len().saturating_sub(NAMED);
-    let tail = if more > 0 {
-        format!(" and {more} more")
-    } else {
-        String::new()
-    };
+        .map(|(cluster, reason)| format!("{cluster} ({reason})"));
     let what = if removal::abandons(placement) {
         "release"
     } else {
         "remove"
     };
     let message = format!(
-        "Waiting for {} cluster(s) to {what} the placed resources: {}{tail}",
-        waits.len(),
-        named.join(", ")
+        "Waiting for {} to {what} the placed resources: {}",
+        text::count(waits.len(), "cluster"),
+        text::some_of(named, NAMED)
     );
     let reason = if bindings.iter().all(|binding| is_routine(binding)) {
         DELETION_IN_PROGRESS
@@ -134,7 +126,7 @@ mod tests {
         placement.annotations_mut().extend([protection]);
         let reported = waiting(&placement, &bindings);
         assert_eq!(reported.reason, DELETION_PROTECTED);
-        for part in ["1 cluster(s)", labels::DELETION_PROTECTION, "Abandon"] {
+        for part in ["1 cluster", labels::DELETION_PROTECTION, "Abandon"] {
             assert!(reported.message.contains(part), "{}", reported.message);
         }
     }

@@ -21,6 +21,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::{ResourceIdentifier, SelectionScope};
 use windlass_api::scoped::{Placement, Snapshot};
+use windlass_api::text;
 use windlass_render::manifest::{Manifest, ManifestId, Source};
 use windlass_render::{is_cluster_scoped, is_vouched};
 use windlass_status::digest::Digest;
@@ -350,10 +351,5 @@ fn listed(held: &[(ManifestId, Why)]) -> String {
 
 /// The first few names, and the number of the others.
 pub(crate) fn some_of(all: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let more = all.len().saturating_sub(NAMED);
-    let named: Vec<String> = all.take(NAMED).map(|one| one.to_string()).collect();
-    match more {
-        0 => named.join(", "),
-        _ => format!("{} and {more} more", named.join(", ")),
-    }
+    text::some_of(all, NAMED)
 }

@@ -26,6 +26,7 @@ use windlass_api::placement::{
     PatchDetail, ResourceIdentifier,
 };
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
+use windlass_api::text;
 use windlass_render::differences::redact;
 use windlass_status::conditions::{find, status};
 
@@ -139,7 +140,11 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
         );
         return reading;
     }
-    let message = format!("All {} Work(s) are applied", seen.len());
+    let message = format!(
+        "{}{} applied",
+        text::agree(seen.len(), "", "All "),
+        text::count_are(seen.len(), "Work")
+    );
     reading.add_condition(
         Stage::Applied,
         Status::True,
@@ -226,7 +231,8 @@ fn read_diffs(seen: &[Seen<'_>]) -> Reading {
 pub(crate) fn diffs_message(objects: usize) -> String {
     match objects {
         0 => "Nothing differs".to_owned(),
-        number => format!("{number} object(s) differ"),
+        1 => "1 object differs".to_owned(),
+        number => format!("{number} objects differ"),
     }
 }
 
@@ -347,8 +353,8 @@ fn worst(seen: &[Seen<'_>], states: &[WorkState], state: WorkState, what: &str) 
     let (first, _) = of.next()?;
     let number = 1 + of.count();
     Some(format!(
-        "{number} of {} Work(s) are {what}; the first is {}",
-        seen.len(),
+        "{} {what}; the first is {}",
+        text::part_are(number, seen.len(), "Work"),
         first.name
     ))
 }
@@ -364,8 +370,8 @@ fn detail(failed: &[FailedResourcePlacement], works: String, what: &str) -> Stri
         None => format!("{} {}", id.kind, id.name),
     };
     format!(
-        "{} object(s) are not {what}; the first is {name}: {}",
-        failed.len(),
+        "{} not {what}; the first is {name}: {}",
+        text::count_are(failed.len(), "object"),
         first.condition.message
     )
 }

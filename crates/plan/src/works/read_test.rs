@@ -182,7 +182,7 @@ fn lists_are_sorted_over_all_works_and_then_cut() {
     assert_eq!(reading.failed[99].identifier.name, "m099");
     assert_eq!(
         reading.conditions[0].3,
-        "150 object(s) are not applied; the first is ConfigMap n/m000: why m000; 50 object(s) omitted from the \
+        "150 objects are not applied; the first is ConfigMap n/m000: why m000; 50 objects omitted from the \
          lists to limit the size of the status"
     );
 }
@@ -224,7 +224,7 @@ fn a_report_about_something_else_is_none() {
         assert_eq!(mark(&reading)[0].2, Reason::ApplyInProgress);
         assert_eq!(
             reading.conditions[0].3,
-            "1 of 1 Work(s) are not reported by the agent yet; the first is w"
+            "1 of 1 Work is not reported by the agent yet; the first is w"
         );
     }
 }

@@ -310,12 +310,12 @@ fn a_bad_patch_is_named_in_full() {
         (
             "add",
             "/data/list/5",
-            "/data/list is a list of 1 item(s) and has no position \"5\"",
+            "/data/list is a list of 1 item and has no position \"5\"",
         ),
         (
             "remove",
             "/data/list/x",
-            "/data/list is a list of 1 item(s) and has no position \"x\"",
+            "/data/list is a list of 1 item and has no position \"x\"",
         ),
         (
             "add",

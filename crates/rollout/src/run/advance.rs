@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::names;
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
+use windlass_api::text;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::stage::fail_stage;
@@ -203,8 +205,8 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
         }
         Verdict::Moving { stage, found } if found.stuck.is_empty() => {
             let mut message = format!(
-                "{doing} stage {stage}: {} cluster(s) in progress, {} waiting",
-                found.under_way,
+                "{doing} stage {stage}: {} in progress, {} waiting",
+                text::count(found.under_way, "cluster"),
                 found.unfinished - found.under_way
             );
             if found.unreachable > 0 {
@@ -212,7 +214,8 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             }
             if let Some(first) = found.coming.first() {
                 let count = found.coming.len();
-                message += &format!("; {count} have no binding yet; the first is {first}");
+                let have = text::agree(count, "has", "have");
+                message += &format!("; {count} {have} no binding yet; the first is {first}");
             }
             (Status::True, going, message)
         }
@@ -229,8 +232,9 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
         }
         Verdict::Stopping { stage, found } if found.stuck.is_empty() => {
             let message = format!(
-                "Stage {stage}: the run stops when {} cluster(s) in progress are done",
-                found.under_way
+                "Stage {stage}: the run stops when {} in progress {} done",
+                text::count(found.under_way, "cluster"),
+                text::agree(found.under_way, "is", "are")
             );
             (Status::Unknown, RunReason::UpdateRunStopping, message)
         }
@@ -305,15 +309,19 @@ fn summary(status: &UpdateRunStatus) -> String {
     let lost = all().filter(lost).count();
     let skipped = all().filter(|cluster| is_skipped(cluster)).count();
     let mut message = format!(
-        "{} cluster(s) updated",
-        all().count() - failed - skipped - lost
+        "{} updated",
+        text::count(all().count() - failed - skipped - lost, "cluster")
     );
     for (count, what) in [
         (failed, "failed within the threshold"),
         (skipped, "skipped"),
         (
-            status.joined_clusters.as_ref().map_or(0, Vec::len),
-            "joined later and wait for the next run",
+            waits.len(),
+            text::agree(
+                waits.len(),
+                "joined later and waits for the next run",
+                "joined later and wait for the next run",
+            ),
         ),
     ] {
         if count > 0 {
@@ -324,7 +332,9 @@ fn summary(status: &UpdateRunStatus) -> String {
 }
 
 fn stuck(found: &Found) -> String {
-    let named = found.stuck.iter().take(NAMED);
+    let mut stuck: Vec<_> = found.stuck.iter().collect();
+    stuck.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+    let named = stuck.into_iter().take(NAMED);
     let mut parts: Vec<String> = named
         .map(|(cluster, why)| format!("{cluster} ({why})"))
         .collect();

@@ -10,6 +10,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{
     ClusterStatus, FailureKind, FailureThreshold, StageStatus, UpdateRunStatus,
 };
+use windlass_api::text;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::room;
@@ -162,14 +163,17 @@ fn outcome(status: &UpdateRunStatus) -> String {
     let stages = status.rollback_status.iter().flatten();
     let all = stages.flat_map(|stage| &stage.clusters);
     let (skipped, back): (Vec<_>, Vec<_>) = all.partition(|cluster| walk::is_skipped(cluster));
-    let mut text = format!("{} cluster(s) run their previous version again", back.len());
+    let mut text = format!(
+        "{} {} previous version again",
+        text::count(back.len(), "cluster"),
+        text::agree(back.len(), "runs its", "run their")
+    );
     if !skipped.is_empty() {
-        let named = skipped.iter().take(NAMED).map(|c| c.cluster_name.as_str());
-        let more = if skipped.len() > NAMED { ", ..." } else { "" };
         text += &format!(
-            ", {} were skipped: {}{more}",
+            ", {} {} skipped: {}",
             skipped.len(),
-            named.collect::<Vec<_>>().join(", ")
+            text::agree(skipped.len(), "was", "were"),
+            text::some_of(skipped.iter().map(|c| &c.cluster_name), NAMED)
         );
     }
     text

@@ -11,6 +11,7 @@ use windlass_api::run::{
     UpdateRunStatus, UpdateStrategySpec,
 };
 use windlass_api::scoped::UpdateRun;
+use windlass_api::text;
 use windlass_scheduler::selector::Selector;
 use windlass_status::duration;
 
@@ -132,7 +133,11 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             status = begun;
             status.conditions = conditions;
             let clusters = status.policy_observed_cluster_count.unwrap_or_default();
-            let message = format!("{clusters} cluster(s) in {} stage(s)", stages_of(&status));
+            let message = format!(
+                "{} in {}",
+                text::count(clusters, "cluster"),
+                text::count(stages_of(&status), "stage")
+            );
             let reason = RunReason::UpdateRunInitializedSuccessfully;
             set_initialized(&mut status, view.run, (Status::True, reason, &message), now);
             Init::Status(Box::new(status))
@@ -337,21 +342,22 @@ pub(super) fn assign<'a>(
         clusters.sort_unstable();
         stages.push(clusters.into_iter().map(|(_, name)| name).collect());
     }
-    let mut unplaced: Vec<&str> = selected
+    let unplaced: Vec<&str> = selected
         .iter()
         .copied()
         .filter(|name| !stage_of.contains_key(name))
         .collect();
-    unplaced.sort_unstable();
+
     if unplaced.is_empty() {
         return Ok(stages);
     }
     let count = unplaced.len();
-    unplaced.truncate(NAMED);
+
     Err(format!(
-        "{count} cluster(s) of the placement are in no stage: {}{}",
-        unplaced.join(", "),
-        if count > NAMED { ", ..." } else { "" }
+        "{} of the placement {} in no stage: {}",
+        text::count(count, "cluster"),
+        text::agree(count, "is", "are"),
+        text::some_of(unplaced, NAMED)
     ))
 }
 

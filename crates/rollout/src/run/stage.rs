@@ -3,6 +3,7 @@
 use windlass_api::binding::BindingSpec;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
+use windlass_api::text;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::stamp::{self, Stamp};
@@ -64,16 +65,13 @@ fn over(
     of_what: &str,
 ) -> Option<(String, OnExceeded)> {
     let then = exceeded(threshold, failed.len(), total)?;
-    let named = failed.iter().take(NAMED).map(String::as_str);
-    let mut names = named.collect::<Vec<_>>().join(", ");
-    if failed.len() > NAMED {
-        names += &format!(" and {} more", failed.len() - NAMED);
-    }
+    let names = text::some_of(failed, NAMED);
     let allowed = super::threshold::allowed(&threshold.max_failures, total);
     Some((
         format!(
-            "{} of {total} cluster(s) of {of_what} failed, but at most {allowed} may fail: {names}",
-            failed.len()
+            "{} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
+            failed.len(),
+            text::count(total, "cluster")
         ),
         then,
     ))

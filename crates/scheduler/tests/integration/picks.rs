@@ -151,7 +151,7 @@ fn pick_fixed() {
     let result = run(&fixed(&["a", "nowhere"]), &fleet, &[]);
     assert_eq!(
         result.message,
-        "could not find all clusters needed as specified by the scheduling policy, found 1 of 2 cluster(s)"
+        "could not find all clusters needed as specified by the scheduling policy, found 1 of 2 clusters"
     );
 }
 
@@ -407,7 +407,7 @@ fn spread_with_no_valid_cluster_names_the_reasons() {
     assert!(result.selected.is_empty() && !result.fulfilled);
     assert_eq!(names(&result.unselected), ["a", "b"]);
     assert!(
-        result.message.ends_with("found 0 of 3 cluster(s)"),
+        result.message.ends_with("found 0 of 3 clusters"),
         "{}",
         result.message
     );

@@ -255,7 +255,7 @@ fn many_clusters_are_named_up_to_a_limit() {
         news[0].note,
         "Applied is False on cluster c00: Applied is False"
     );
-    assert_eq!(news[NAMED].note, "Applied is False on 7 more cluster(s)");
+    assert_eq!(news[NAMED].note, "Applied is False on 7 more clusters");
     assert_eq!(news[NAMED].cluster, None);
 }
 

@@ -9,6 +9,7 @@ use windlass_api::placement::{
     ClusterResourcePlacement, PlacementPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Scope};
+use windlass_api::text;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_scheduler::tolerates;
@@ -171,8 +172,10 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
     }
     survey
         .items
-        .stable_sort_by(|a, b| a.placement.cmp(&b.placement));
-    survey.stays.stable_sort_by(|a, b| a.what.cmp(&b.what));
+        .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
+    survey
+        .stays
+        .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
     Ok(survey)
 }
 

@@ -1,5 +1,6 @@
 //! What a change deletes, for people.
 
+use windlass_api::text::list;
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_plan::identifier::id_of;
 
@@ -18,7 +19,7 @@ pub fn text(deletions: &[Deletion], all: bool) -> String {
     rows.extend(deletions.iter().map(|deletion| {
         let effect = &deletion.effect;
         let clusters = match all {
-            true => deletion.clusters.join(", "),
+            true => list(&deletion.clusters),
             false => names(&deletion.clusters),
         };
         cells([

@@ -4,6 +4,7 @@ use futures::StreamExt;
 use kube::Client;
 use serde::Serialize;
 use windlass_api::placement::PatchDetail;
+use windlass_api::text::count;
 use windlass_hub::preview::{self, HubState};
 use windlass_member::diff::between;
 use windlass_member::preview::{ObjectPreview, Question};
@@ -196,7 +197,7 @@ pub fn text(switches: &[Switch]) -> String {
         if let Some(first) = quiet.first() {
             rows.push(cells([
                 cluster,
-                &format!("{} object(s)", quiet.len()),
+                &count(quiet.len(), "object"),
                 "take over",
                 &first.message,
             ]));

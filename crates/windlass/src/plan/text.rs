@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use windlass_api::placement::ResourceIdentifier;
+use windlass_api::text;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::{
     Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant,
@@ -95,7 +96,7 @@ fn of_decided(decided: &Decided, all: bool) -> String {
     }
     for run in &decided.update_runs {
         let _ = write!(text, "{}: {}", run.name, line(&run.message));
-        let next = run.clusters.join(", ");
+        let next = text::list(&run.clusters);
         let _ = match next.is_empty() {
             true => writeln!(text),
             false => writeln!(text, "; next: {next}"),
@@ -137,8 +138,9 @@ fn clusters(clusters: &[Cluster], all: bool) -> String {
     if total > shown {
         let _ = writeln!(
             text,
-            "and {} more that are not picked; --all shows them",
-            total - shown
+            "and {} more that {} not picked; --all shows them",
+            total - shown,
+            text::agree(total - shown, "is", "are")
         );
     }
     text
@@ -273,11 +275,7 @@ pub fn of_step(step: &[Change]) -> String {
 }
 
 pub fn names(names: &[String]) -> String {
-    let shown = names.get(..NAMED).unwrap_or(names).join(", ");
-    match names.len().saturating_sub(NAMED) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
+    text::some_of(names, NAMED)
 }
 
 #[cfg(test)]

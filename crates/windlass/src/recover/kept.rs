@@ -3,6 +3,7 @@
 use kube::{Api, Client, ResourceExt};
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Binding, Scope};
+use windlass_api::text::natural;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
@@ -15,6 +16,7 @@ use super::Of;
 use crate::cli::{Failure, api_failure};
 use crate::members::list;
 use crate::same_hub;
+use crate::table::by_key;
 
 /// A cluster that keeps a version of a placement.
 #[derive(Clone)]
@@ -91,7 +93,7 @@ pub async fn read(hub: &Client, of: &Of) -> Result<Vec<Kept>, Failure> {
     }
     let wanted = of.cluster.as_deref();
     all.retain(|kept| wanted.is_none_or(|name| kept.cluster() == name));
-    all.stable_sort_by_key(|kept| (kept.placement.clone(), kept.cluster().to_owned()));
+    all.stable_sort_by_key(|kept| (by_key(&kept.placement), natural(kept.cluster())));
     Ok(all)
 }
 

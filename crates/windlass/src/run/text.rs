@@ -7,6 +7,7 @@ use kube::Resource;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Scope, UpdateRun};
+use windlass_api::text;
 use windlass_api::{ObjectKey, Time};
 use windlass_status::duration;
 
@@ -94,7 +95,11 @@ pub fn progress(run: &View) -> String {
 
 /// How many clusters are done, in words.
 pub fn reported(counts: Counts) -> String {
-    let mut text = format!("{} of {} clusters done", counts.done, counts.total);
+    let mut text = format!(
+        "{} of {} done",
+        counts.done,
+        text::count(counts.total, "cluster")
+    );
     for (count, what) in [(counts.failed, "failed"), (counts.skipped, "skipped")] {
         if count > 0 {
             let _ = write!(text, ", {count} {what}");
@@ -131,7 +136,7 @@ pub fn show(run: &View, flags: &Flags, now: Timestamp, limit: Option<usize>) -> 
     }
     text.push_str(&clusters(&run.stages, now, limit));
     if !run.joined_clusters.is_empty() {
-        let names = run.joined_clusters.join(", ");
+        let names = text::list(&run.joined_clusters);
         let _ = writeln!(
             text,
             "\nClusters that joined later and wait for the next run: {names}"
@@ -143,7 +148,11 @@ pub fn show(run: &View, flags: &Flags, now: Timestamp, limit: Option<usize>) -> 
             back += stage.counts.done;
             all += stage.counts.total;
         }
-        let _ = writeln!(text, "\nRollback: {back} of {all} clusters are back");
+        let _ = writeln!(
+            text,
+            "\nRollback: {} back",
+            text::part_are(back, all, "cluster")
+        );
         text.push_str(&clusters(&run.rollback, now, limit));
     }
     text

@@ -5,6 +5,7 @@ use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::addon::Addon;
+use windlass_api::collections::StableSort;
 use windlass_cluster::ApiError;
 use windlass_status::conditions::find;
 use windlass_status::{clock, duration};
@@ -25,7 +26,15 @@ pub async fn list(client: &Client) -> Result<Vec<Addon>, Failure> {
         .await
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the Addons", &error))?;
-    Ok(list.items)
+    let mut addons = list.items;
+    addons.stable_sort_by_key(|addon| {
+        addon
+            .metadata
+            .name
+            .as_deref()
+            .map(windlass_api::text::natural)
+    });
+    Ok(addons)
 }
 
 /// One of them.

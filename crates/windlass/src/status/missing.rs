@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::text;
 use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of;
@@ -63,8 +64,9 @@ async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, u
 /// Reports placements that have bindings but don't exist.
 pub fn text(missing: &BTreeMap<ObjectKey, usize>) -> String {
     let describe = |(placement, clusters): (&ObjectKey, &usize)| {
+        let clusters = text::count(clusters, "cluster");
         format!(
-            "\n{placement} does not exist, and what it placed stays on {clusters} cluster(s). Create the placement again, or \
+            "\n{placement} does not exist, and what it placed stays on {clusters}. Create the placement again, or \
              delete what is left, with its data: windlass orphans\n"
         )
     };
@@ -84,11 +86,7 @@ mod tests {
         ]);
         let shop = Placement::new("shop", Default::default());
         let text = text(&without(bound, &[shop]));
-        for part in [
-            "web does not exist",
-            "on 2 cluster(s)",
-            "a/b does not exist",
-        ] {
+        for part in ["web does not exist", "on 2 clusters", "a/b does not exist"] {
             assert!(text.contains(part), "{text}");
         }
         assert!(!text.contains("shop"), "{text}");

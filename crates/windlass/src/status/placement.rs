@@ -12,6 +12,7 @@ use windlass_api::conditions::{
 };
 use windlass_api::placement::{PerClusterPlacementStatus, PlacementType};
 use windlass_api::scoped::{Placement, Scope};
+use windlass_api::text;
 use windlass_api::{Condition, ObjectKey};
 use windlass_plan::placement::status::selected_before;
 use windlass_status::defaults::rollout_type;
@@ -26,6 +27,8 @@ pub fn of_placements(placements: &[Placement], output: Output, now: Timestamp) -
     if placements.is_empty() {
         return "there are no placements\n".to_owned();
     }
+    let mut placements: Vec<&Placement> = placements.iter().collect();
+    placements.stable_sort_by_key(|placement| table::by_key(&ObjectKey::of(*placement)));
     let mut rows = vec![heading(output)];
     rows.extend(
         placements
@@ -136,7 +139,7 @@ pub fn of_clusters(
         (
             is_done,
             entry.cluster_name.is_none(),
-            entry.cluster_name.as_deref(),
+            entry.cluster_name.as_deref().map(text::natural),
         )
     });
     let more = limit.map_or(0, |limit| entries.len() - limit);
@@ -205,9 +208,13 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
         more => format!("not deleted yet: {}, and {more} more", line(&first.message)),
     });
     let drifted = entry.drifted_placements.as_ref().map(Vec::len);
-    let drifted = drifted
-        .filter(|number| *number > 0)
-        .map(|number| format!("{number} object(s) have drifted"));
+    let drifted = drifted.filter(|number| *number > 0).map(|number| {
+        format!(
+            "{} {} drifted",
+            text::count(number, "object"),
+            text::agree(number, "has", "have")
+        )
+    });
     let reported: Vec<String> = message.into_iter().chain(drifted).chain(left).collect();
     row.push(reported.join("; "));
     row
@@ -394,7 +401,7 @@ new         -       0/0         Pending                -                      -
 
     #[test]
     fn clusters_that_the_status_omits_are_counted() {
-        let omits = "found 5; 4 cluster(s) omitted to limit the size of the status";
+        let omits = "found 5; 4 clusters omitted to limit the size of the status";
         for (available, expected) in [("True", (5, 5)), ("False", (1, 5))] {
             let status = json!({
                 "conditions": [

@@ -6,6 +6,7 @@ use windlass_api::conditions::{Stage, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::scoped::Scope;
+use windlass_api::text;
 use windlass_api::{Condition, Time};
 
 use super::clock::{Clocks, Ends, Running};
@@ -109,8 +110,12 @@ impl<'a> ConditionView<'a> {
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
     let (available_clusters, selected_clusters) = counts(placement);
     let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
-    sorted
-        .stable_sort_by_key(|entry| (entry.cluster_name.is_none(), entry.cluster_name.as_deref()));
+    sorted.stable_sort_by_key(|entry| {
+        (
+            entry.cluster_name.is_none(),
+            entry.cluster_name.as_deref().map(text::natural),
+        )
+    });
     View {
         placement: placement.metadata.name.as_deref().unwrap_or_default(),
         namespace: placement.metadata.namespace.as_deref(),

@@ -10,6 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
+use windlass_api::text::{count, natural};
 use windlass_cluster::{Cache, clock};
 
 use super::placement::{
@@ -94,8 +95,9 @@ fn progress(placement: &Placement) -> String {
         (on.count(), first_problem(placement))
     };
     format!(
-        "{} {on}/{total} clusters on index {}; available {available}/{total}; {rest}",
+        "{} {on}/{} on index {}; available {available}/{total}; {rest}",
         ObjectKey::of(placement),
+        count(total, "cluster"),
         latest.as_deref().unwrap_or("-"),
     )
 }
@@ -119,7 +121,7 @@ fn first_problem(placement: &Placement) -> String {
     open.stable_sort_by_key(|entry| {
         let is_wrong =
             cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
-        (!is_wrong, entry.cluster_name.as_deref())
+        (!is_wrong, entry.cluster_name.as_deref().map(natural))
     });
     let (who, shown) = match open.first() {
         Some(entry) => (
@@ -185,8 +187,7 @@ mod tests {
     #[test]
     fn a_complete_rollout_includes_omitted_clusters() {
         let mut scheduled = observed("Scheduled", "True", 1);
-        scheduled["message"] =
-            json!("found 4; 4 cluster(s) omitted to limit the size of the status");
+        scheduled["message"] = json!("found 4; 4 clusters omitted to limit the size of the status");
         let conditions = [scheduled, observed("Available", "True", 1)];
         let status = json!({ "observedResourceIndex": "3", "conditions": conditions });
         assert_eq!(

@@ -116,7 +116,7 @@ pub fn a_chart_of_helm_create_is_placed(bed: &Bed) {
     assert_eq!(bed.status("demo", "assumedKinds"), "");
     assert_eq!(bed.status("demo", "helmVersion"), "v3.22.1");
     assert!(bed.status("demo", "objects").contains(r#""Deployment":1"#));
-    bed.says("demo", "Available", "available on all 2 cluster(s)");
+    bed.says("demo", "Available", "available on all 2 clusters");
     is_legible(bed);
 }
 
@@ -133,7 +133,7 @@ fn is_legible(bed: &Bed) {
         "AVAILABLE VERSION",
         "MESSAGE",
         "Available",
-        "available on all 2 cluster(s)",
+        "available on all 2 clusters",
     ] {
         assert!(table.contains(word), "{word}: {table}");
     }

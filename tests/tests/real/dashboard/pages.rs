@@ -127,10 +127,7 @@ pub fn a_failure_has_the_clusters_own_words(bed: &mut Bed) {
     browser.shows("#failures", MARKUP);
     browser.shows("#summary", "1 ready 1 behind 1 failed");
     browser.shows("#summary", "v2 on 2 v1 on 1");
-    browser.shows(
-        "#summary",
-        "Failed member-2 1 of 4 object(s) are not applied",
-    );
+    browser.shows("#summary", "Failed member-2 1 of 4 objects is not applied");
     browser.shows("#c-member-2", "Failed v2 True True True False");
     browser.shows("#c-member-2", "s ago, timeout in ");
     bed.inspect("failure");

@@ -42,7 +42,7 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     browser.shows("h1", "Stopped");
     confirm(bed, "Resume", "Resume web-1?");
     browser.shows("h1", "Waiting");
-    confirm(bed, "Approve prod", "2 cluster(s) get version 0 of web");
+    confirm(bed, "Approve prod", "2 clusters get version 0 of web");
     browser.shows("h1", "Succeeded");
     browser.shows(".stages", "member-2 Updated member-3 Updated");
 

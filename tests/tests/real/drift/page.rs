@@ -53,7 +53,7 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
     next(0, &["deployment.apps/app"]);
     next(0, &["web serverside-applied"]);
     differing("5 example/web:1-fips example/web:0");
-    next(0, &["Nothing differs", "1 object(s) differ"]);
+    next(0, &["Nothing differs", "1 object differs"]);
     let diff = next(
         1,
         &["- replicas: 5 + replicas: 3", "- - image: example/web:0"],
@@ -68,7 +68,7 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
     let restart = "member-3 Deployment web/app take over /spec/template/spec/containers/0/image; restarts Pods";
     let plan = next(
         0,
-        &[restart, "member-2 4 object(s) take over no field changes"],
+        &[restart, "member-2 4 objects take over no field changes"],
     );
     assert_eq!(plan.matches("restarts Pods").count(), 1);
     let full = "windlass plan -f docs/examples/take-over.yaml --set spec.strategy.applyStrategy.comparisonOption=FullComparison";

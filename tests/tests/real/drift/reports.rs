@@ -107,7 +107,7 @@ pub fn long_lists_are_cut(fleet: &Fleet) {
         app.config("hub", &format!("b{number}"), &json!({}));
     }
     app.place("type: ReportDiff");
-    let message = "102 object(s) differ; 2 object(s) and 3 difference(s) omitted";
+    let message = "102 objects differ; 2 objects and 3 differences omitted";
     eventually(message, || {
         app.last_condition().to_string().contains(message)
     });
@@ -135,7 +135,7 @@ pub fn a_rejected_dry_run_still_reports(fleet: &Fleet) {
     assert!(
         app.last_condition()
             .to_string()
-            .contains("an estimate for 1 object(s)")
+            .contains("an estimate for 1 object")
     );
     prints(
         fleet,

@@ -172,7 +172,7 @@ pub(super) fn a_cluster_is_drained_as_the_page_says(fleet: &Fleet) {
     for words in [
         "web: gone",
         "all: gone",
-        "member-3 is drained: 2 placement(s) evicted, nothing is left",
+        "member-3 is drained: 2 placements evicted, nothing is left",
         "member-3 is not cordoned",
     ] {
         assert!(said.contains(words), "{words}: {said}");

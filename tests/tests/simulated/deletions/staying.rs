@@ -82,7 +82,7 @@ pub fn a_new_uid_on_the_hub_recreates_nothing(fleet: &mut Fleet) {
     ];
     fleet.apply("hub", &changes.concat());
     fleet.start_hub();
-    reports(fleet, "moved", "2 of 5 object(s) are not applied");
+    reports(fleet, "moved", "2 of 5 objects are not applied");
     reports(fleet, "moved", "its data is lost");
     assert_eq!(uids(fleet, "moved"), before);
 }
@@ -103,11 +103,11 @@ pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
             .is_err()
     });
     fleet.apply("hub", &new);
-    reports(fleet, "refused", "1 of 5 object(s) are not applied");
+    reports(fleet, "refused", "1 of 5 objects is not applied");
     for what in ["cm c", "deploy web"] {
         fleet.kubectl("hub", &format!("delete {what} -n refused"));
     }
-    reports(fleet, "refused", "1 of 3 object(s) are not applied");
+    reports(fleet, "refused", "1 of 3 objects is not applied");
     assert_eq!(uids(fleet, "refused"), before);
     fleet.kubectl(
         "member-1",

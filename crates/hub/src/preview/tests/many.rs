@@ -161,7 +161,7 @@ fn everything_everywhere() {
     assert!(size < MEBIBYTE && size > MEBIBYTE * 9 / 10, "{size}");
     let conditions = rolled.status.conditions.unwrap();
     let expected = format!(
-        "found all cluster needed as specified by the scheduling policy, found 1500 cluster(s); {} cluster(s) \
+        "found all cluster needed as specified by the scheduling policy, found 1500 cluster(s); {} clusters \
          omitted to limit the size of the status",
         rolled.omitted_clusters
     );

@@ -118,12 +118,12 @@ fn what_ends_a_run_before_it_begins() {
         (
             "absent selects nothing",
             |f| f.strategy(json!({"stages": [{"name": "a"}]})),
-            "2 cluster(s) of the placement are in no stage: a1, a2",
+            "2 clusters of the placement are in no stage: a1, a2",
         ),
         (
             "a chosen cluster that is no member",
             |f| drop(f.members.remove("a2")),
-            "1 cluster(s) of the placement are in no stage: a2",
+            "1 cluster of the placement is in no stage: a2",
         ),
         (
             "no label to sort by",
@@ -211,7 +211,7 @@ fn ten_clusters_in_no_stage_are_named() {
     let status = fleet.initialize().into_status();
     assert_eq!(
         super::fleet::message(status.conditions.as_ref(), Initialized),
-        "12 cluster(s) of the placement are in no stage: a1, a10, a11, a12, a2, a3, a4, a5, a6, a7, ..."
+        "12 clusters of the placement are in no stage: a1, a2, a3, a4, a5, a6, a7, a8, a9, a10 and 2 more"
     );
 }
 
@@ -289,7 +289,7 @@ fn what_is_fixed() {
     assert_eq!(removed.stage_name, DELETION_STAGE);
     assert_eq!(removed.clusters.len(), 1);
     assert_eq!(removed.clusters[0].cluster_name, "gone");
-    assert_eq!(fleet.message(Initialized), "2 cluster(s) in 1 stage(s)");
+    assert_eq!(fleet.message(Initialized), "2 clusters in 1 stage");
 }
 
 #[test]

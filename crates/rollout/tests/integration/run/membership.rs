@@ -69,7 +69,7 @@ fn a_cluster_that_leaves() {
         assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded", "{name}");
         assert_eq!(
             fleet.message(Succeeded),
-            "4 cluster(s) updated, 1 skipped",
+            "4 clusters updated, 1 skipped",
             "{name}"
         );
         assert!(fleet.status().joined_clusters.is_none(), "{name}");
@@ -96,7 +96,7 @@ fn a_cluster_that_leaves_when_it_is_done() {
     fleet.pass();
     leaves(&mut fleet, "a1");
     fleet.run_on();
-    assert_eq!(fleet.message(Succeeded), "2 cluster(s) updated");
+    assert_eq!(fleet.message(Succeeded), "2 clusters updated");
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_cluster_that_joins_waits_for_the_next_run() {
     assert_eq!(joined, ["a0", "a9"]);
     assert_eq!(
         fleet.message(Succeeded),
-        "2 cluster(s) updated, 2 joined later and wait for the next run"
+        "2 clusters updated, 2 joined later and wait for the next run"
     );
     assert_eq!(fleet.asking(OLD), ["a9", "a0"]);
     // A cluster that joins and leaves again is not reported.
@@ -146,7 +146,7 @@ fn a_cluster_that_comes_back() {
     fleet.selected.insert("b1".into());
     fleet.binding("b1").spec.state = windlass_api::binding::BindingState::Bound;
     fleet.run_on();
-    assert_eq!(fleet.message(Succeeded), "2 cluster(s) updated");
+    assert_eq!(fleet.message(Succeeded), "2 clusters updated");
 }
 
 /// Changes that end a run with membershipChanges Fail, as in KubeFleet. Other runs continue.
@@ -180,7 +180,7 @@ fn changes_under_membership_changes_fail() {
         (
             "a cluster dies",
             |f| drop(f.members.remove("a2")),
-            Some("1 cluster(s) of the placement are in no stage: a2"),
+            Some("1 cluster of the placement is in no stage: a2"),
         ),
         (
             "a cluster is no longer chosen",
@@ -195,7 +195,7 @@ fn changes_under_membership_changes_fail() {
         (
             "a cluster joins that is in no stage",
             |f| f.join("x", "x"),
-            Some("1 cluster(s) of the placement are in no stage: x"),
+            Some("1 cluster of the placement is in no stage: x"),
         ),
         (
             "a cluster is relabelled into another stage",

@@ -40,7 +40,7 @@ fn failed() -> Fleet {
     fleet
 }
 
-const WHY: &str = "1 of 3 cluster(s) of stage b failed, but at most 0 may fail: b2";
+const WHY: &str = "1 of 3 clusters of stage b failed, but at most 0 may fail: b2";
 
 #[test]
 fn in_reverse_order_step_by_step() {
@@ -50,7 +50,7 @@ fn in_reverse_order_step_by_step() {
     fleet.expect(Status::True, RunReason::UpdateRunRollingBack);
     assert_eq!(
         fleet.message(Progressing),
-        "Rolling back stage b: 2 cluster(s) in progress, 0 waiting"
+        "Rolling back stage b: 2 clusters in progress, 0 waiting"
     );
     assert_eq!(fleet.says(RolledBack), "Unknown UpdateRunRollingBack");
     assert_eq!(fleet.message(RolledBack), WHY);
@@ -93,7 +93,7 @@ fn in_reverse_order_step_by_step() {
     assert_eq!(fleet.says(Succeeded), "False UpdateRunFailed");
     assert_eq!(
         fleet.message(Succeeded),
-        format!("{WHY}; 5 cluster(s) run their previous version again")
+        format!("{WHY}; 5 clusters run their previous version again")
     );
     assert_eq!(fleet.asking(OLD).len(), 8);
 }
@@ -342,7 +342,7 @@ fn by_the_threshold_of_the_run() {
     fleet.pass();
     assert_eq!(
         fleet.message(RolledBack),
-        "1 of 2 cluster(s) of the run failed, but at most 0 may fail: b1; 2 cluster(s) run their previous version \
+        "1 of 2 clusters of the run failed, but at most 0 may fail: b1; 2 clusters run their previous version \
          again"
     );
 }

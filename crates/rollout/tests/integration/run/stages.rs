@@ -40,7 +40,7 @@ fn a_place_is_taken_when_another_is_done() {
     assert_eq!(fleet.pass(), ["b-a1", "b-a2"]);
     assert_eq!(
         fleet.message(Progressing),
-        "Updating stage a: 2 cluster(s) in progress, 3 waiting"
+        "Updating stage a: 2 clusters in progress, 3 waiting"
     );
     fleet.works(&["a2"]);
     assert_eq!(fleet.pass(), ["b-a3"]);
@@ -50,7 +50,7 @@ fn a_place_is_taken_when_another_is_done() {
     assert!(fleet.pass().is_empty());
     fleet.expect(Status::False, RunReason::UpdateRunSucceeded);
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
-    assert_eq!(fleet.message(Succeeded), "5 cluster(s) updated");
+    assert_eq!(fleet.message(Succeeded), "5 clusters updated");
 }
 
 /// Nothing of a later stage begins before the earlier one is done.
@@ -326,7 +326,7 @@ fn a_run_that_only_removes() {
     fleet.bindings.retain(|binding| !binding.deleting);
     fleet.pass();
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
-    assert_eq!(fleet.message(Succeeded), "0 cluster(s) updated");
+    assert_eq!(fleet.message(Succeeded), "0 clusters updated");
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn while_a_cluster_is_updated() {
     fleet.expect(Status::Unknown, RunReason::UpdateRunStopping);
     assert_eq!(
         fleet.message(Progressing),
-        "Stage a: the run stops when 2 cluster(s) in progress are done"
+        "Stage a: the run stops when 2 clusters in progress are done"
     );
     let stage = fleet.stage("a").conditions.as_ref();
     assert_eq!(says(stage, Progressing), "Unknown StageUpdatingStopping");

@@ -59,7 +59,7 @@ fn what_is_said_when_too_many_fail() {
     }
     // No more clusters are started.
     assert!(fleet.pass().is_empty());
-    let why = "4 of 7 cluster(s) of stage a failed, but at most 1 may fail: a1, a2, a3 and 1 more";
+    let why = "4 of 7 clusters of stage a failed, but at most 1 may fail: a1, a2, a3 and 1 more";
     fleet.expect(Status::False, RunReason::UpdateRunFailed);
     assert_eq!(fleet.message(Succeeded), why);
     let stage = fleet.stage("a").conditions.as_ref();
@@ -88,7 +88,7 @@ fn a_failure_that_is_allowed() {
     fleet.pass();
     assert_eq!(
         fleet.message(Succeeded),
-        "1 cluster(s) updated, 1 failed within the threshold"
+        "1 cluster updated, 1 failed within the threshold"
     );
 }
 
@@ -125,7 +125,7 @@ fn a_cluster_that_has_failed_with_it_before() {
     assert!(fleet.pass().is_empty());
     assert_eq!(
         fleet.message(Succeeded),
-        "1 of 2 cluster(s) of stage a failed, but at most 0 may fail: a1"
+        "1 of 2 clusters of stage a failed, but at most 0 may fail: a1"
     );
 }
 
@@ -169,7 +169,7 @@ fn of_the_run_and_of_stages() {
     fleet.pass();
     assert_eq!(
         fleet.message(Succeeded),
-        "2 of 4 cluster(s) of the run failed, but at most 1 may fail: a1, b2"
+        "2 of 4 clusters of the run failed, but at most 1 may fail: a1, b2"
     );
 
     let none = with(&json!({"maxFailures": 0}));
@@ -186,7 +186,7 @@ fn of_the_run_and_of_stages() {
     // The stage's own threshold determines what happens then.
     assert_eq!(
         fleet.message(Succeeded),
-        "1 of 2 cluster(s) of stage b failed, but at most 0 may fail: b1"
+        "1 of 2 clusters of stage b failed, but at most 0 may fail: b1"
     );
     assert!(is_over(&fleet.run));
 }

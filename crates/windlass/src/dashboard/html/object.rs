@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use windlass_api::ObjectKey;
+use windlass_api::text;
 
 use super::Content;
 use super::parts::{
@@ -92,7 +93,8 @@ pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> Con
     let body = html! {
         h1 { (title) }
         p.muted {
-            (changes.len()) " object(s) differ, before overrides · "
+            (text::count(changes.len(), "object")) " " (text::agree(changes.len(), "differs", "differ"))
+            ", before overrides · "
             a href=(Route::placement(key, Tab::Versions)) { "All versions" }
         }
         @for change in changes {

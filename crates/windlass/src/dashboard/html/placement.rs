@@ -42,7 +42,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
         }
         section.card #summary {
             div.columns {
-                div { h2 { (overview.total()) " cluster(s) by state" } (state_bar(&overview.states)) }
+                div { h2 { (text::count(overview.total(), "cluster")) " by state" } (state_bar(&overview.states)) }
                 div { h2 { "By version" } (version_bar(&overview.versions)) }
             }
             @if let Some(why) = &overview.waits_for {
@@ -123,7 +123,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
     html! {
         @if let Some(message) = on.silence.or(open) { div { (brief(message)) } }
         @if awaits_change(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
-        @for (count, what) in counts { @if let Some(count) = count { div { (count) " object(s) " (what) } } }
+        @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
             @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }
             (time(since.map(|since| since.0)))

@@ -3,6 +3,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use windlass_api::Condition;
+use windlass_api::text::{count, list};
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_hub::preview::{Cluster, Decided, Fate};
 use windlass_plan::identifier::id_of;
@@ -104,7 +105,7 @@ fn decided(decided: &Decided) -> Markup {
     let rollout = &decided.rollout;
     html! {
         p {
-            (decided.resources.len()) " resource(s) in " (version(Some(decided.snapshot.index)))
+            (count(decided.resources.len(), "resource")) " in " (version(Some(decided.snapshot.index)))
             @if decided.snapshot.new { ", a new version" } @else { ", unchanged" }
         }
         h3 { "Changes" }
@@ -113,7 +114,7 @@ fn decided(decided: &Decided) -> Markup {
         @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
         @for line in text::end(rollout).lines() { p { (line) } }
         @for run in &decided.update_runs {
-            p { "Update run " (run.name) ": " (long(&run.message)) @if !run.clusters.is_empty() { "; next: " (long(&run.clusters.join(", "))) } }
+            p { "Update run " (run.name) ": " (long(&run.message)) @if !run.clusters.is_empty() { "; next: " (long(&list(&run.clusters))) } }
         }
         @if !decided.variants.is_empty() {
             h3 { "Objects" }

@@ -1,6 +1,7 @@
 //! Update runs.
 
 use maud::{Markup, html};
+use windlass_api::text;
 use windlass_api::{ObjectKey, Time};
 
 use super::Content;
@@ -67,7 +68,7 @@ pub fn page(route: &Route, shown: &Run) -> Content {
         }
         (stages("Stages", &view.stages, &placement))
         @if !view.joined_clusters.is_empty() {
-            p { "These clusters joined later, and wait for the next run: " (long(&view.joined_clusters.join(", "))) }
+            p { "These clusters joined later, and wait for the next run: " (long(&text::list(&view.joined_clusters))) }
         }
         (stages("Rollback", &view.rollback, &placement))
         @if shown.is_cut { (more_link(route, "Some clusters are not shown.")) }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::collections::StableSort;
+use windlass_api::text;
 use windlass_api::{Condition, Time};
 use windlass_status::conditions::{find, is_true};
 
@@ -55,12 +57,12 @@ pub fn of<'a>(
         search: &str,
         row: impl Fn(&'a K) -> T,
     ) -> Option<Vec<T>> {
-        Some(
-            all?.iter()
-                .filter(|object| object.name_any().contains(search))
-                .map(|object| row(object))
-                .collect(),
-        )
+        let mut all: Vec<_> = all?
+            .iter()
+            .filter(|object| object.name_any().contains(search))
+            .collect();
+        all.stable_sort_by_key(|object| text::natural(&object.name_any()));
+        Some(all.into_iter().map(|object| row(object)).collect())
     }
     Addons {
         installed: matching(addons, search, |addon| installed(addon, now)),

@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::quantity::Quantity;
+use windlass_api::text;
 use windlass_api::{ObjectKey, labels};
 use windlass_hub::members::status::{NODE_COUNT, VERSION};
 use windlass_plan::cluster::is_push;
@@ -18,6 +19,7 @@ use windlass_status::processing::reachable_since;
 use super::placement::{Placed, State, Surroundings, unhealthy};
 use super::{Badge, Tone, selector};
 use crate::dashboard::route::{Route, Sort};
+use crate::table::by_key;
 
 pub struct Fleet {
     /// How many clusters have each health, before filters.
@@ -140,8 +142,11 @@ fn by_cluster(
                 }));
         }
     }
-    all.values_mut()
-        .for_each(|placements| placements.listed.stable_sort_by_key(|here| here.state));
+    all.values_mut().for_each(|placements| {
+        placements
+            .listed
+            .stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
+    });
     all.into_iter()
         .map(|(name, placements)| (name.to_owned(), placements))
         .collect()
@@ -208,8 +213,9 @@ fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<String, Placemen
     }
 }
 
-/// Clusters come sorted by name, and that order breaks ties.
+/// Names break ties.
 fn sort(clusters: &mut [Cluster], by: Sort) {
+    clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name));
     match by {
         Sort::Name => {}
         // Updates don't count, because rows would jump during each rollout.
@@ -264,7 +270,8 @@ pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Ro
         })
         .collect();
     lines.stable_sort_by_key(|line| {
-        line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed)
+        let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed);
+        (is_fine, by_key(&line.key))
     });
     lines
 }

@@ -136,8 +136,17 @@ pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec
             .filter(|report| report.state == LEFT_OVER),
     );
     all.retain(|report| report.id.to_string().to_lowercase().contains(search));
-    all.stable_sort_by(|a, b| {
-        (a.state == state, a.state.0, &a.id).cmp(&(b.state == state, b.state.0, &b.id))
+    all.stable_sort_by_key(|report| {
+        let id = &report.id;
+        let namespace = id.namespace.as_deref().map(text::natural);
+        let kind = (id.group.clone(), id.version.clone(), id.kind.clone());
+        (
+            report.state == state,
+            report.state.0,
+            kind,
+            namespace,
+            text::natural(&id.name),
+        )
     });
     all
 }

@@ -14,6 +14,7 @@ use windlass_api::placement::{
     PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
+use windlass_api::text;
 use windlass_api::{Condition, ObjectKey, names};
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
@@ -272,7 +273,7 @@ impl Placed {
         });
         let selected = listed(&self.placement).iter().chain(&self.restored);
         let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
-        all.stable_sort_by_key(|on| (on.state, on.name));
+        all.stable_sort_by_key(|on| (on.state, text::natural(on.name)));
         all
     }
 

@@ -7,6 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_api::text::{agree, count};
 use windlass_status::digest::Digest;
 
 use super::{Badge, Tone};
@@ -196,8 +197,10 @@ impl Question {
         let version = view.index.as_deref().unwrap_or("-");
         let mut effects = vec![match task.when {
             "before" => format!(
-                "{} cluster(s) get version {version} of {}.",
-                stage.counts.total, view.placement
+                "{} {} version {version} of {}.",
+                count(stage.counts.total, "cluster"),
+                agree(stage.counts.total, "gets", "get"),
+                view.placement
             ),
             _ => format!(
                 "The run continues past this stage with version {version} of {}.",

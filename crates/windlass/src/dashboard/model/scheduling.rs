@@ -11,6 +11,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
 use windlass_hub::preview::with_assumed_heartbeats;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::schedule_on;
@@ -55,7 +56,10 @@ pub fn of(mut picture: Picture, search: &str) -> Scheduling {
         let score = decision
             .cluster_score
             .map(|score| (score.topology_spread_score, score.affinity_score));
-        Reverse((decision.selected, score))
+        (
+            Reverse((decision.selected, score)),
+            text::natural(&decision.cluster_name),
+        )
     });
     let scheduled = status.conditions.unwrap_or_default().into_iter().next();
     Scheduling {

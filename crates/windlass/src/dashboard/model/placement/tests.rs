@@ -185,7 +185,7 @@ fn clusters_that_the_status_omits_are_counted_too() {
             &[entry("a", "3", "Available")],
         ));
         let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-        scheduled.message += "; 2 cluster(s) omitted to limit the size of the status";
+        scheduled.message += "; 2 clusters omitted to limit the size of the status";
         let (placed, surroundings) = (
             Placed::new(Arc::new(large), bindings, &[]),
             Surroundings::default(),
@@ -204,7 +204,7 @@ fn a_cluster_with_earlier_overrides_is_behind() {
     let entries = [held, entry("b", "2", "RolloutStarted Available")];
     let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
     let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
-    scheduled.message += "; 1 cluster(s) omitted to limit the size of the status";
+    scheduled.message += "; 1 cluster omitted to limit the size of the status";
     let placed = Placed::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
     let surroundings = Surroundings::default();
     let clusters = placed.overview(&surroundings).clusters;
