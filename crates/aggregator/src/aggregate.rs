@@ -18,6 +18,7 @@ use windlass_status::{NewCondition, conditions};
 
 use crate::budget::{self, Class, Ranked};
 use crate::cluster::{self, Cluster, Target};
+use crate::reachable::{self, Unreachable};
 use crate::rollup::{self, Rollup};
 use crate::view::{AggregateView, Scheduling, unfilled_slots};
 
@@ -66,12 +67,24 @@ pub struct Counts {
 /// generation. Conditions of types that the roll-up does not use always stay.
 #[must_use]
 pub fn aggregate(view: &AggregateView<'_>, now: Timestamp) -> Aggregate {
+    aggregate_with(view, &Unreachable::new(), now)
+}
+
+/// As [`aggregate`], and marks the entries of unreachable clusters. That does not change the roll-up.
+#[must_use]
+pub fn aggregate_with(
+    view: &AggregateView<'_>,
+    unreachable: &Unreachable<'_>,
+    now: Timestamp,
+) -> Aggregate {
     match view.scheduling {
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
-            standing(view, Status::False, &message, now)
+            standing(view, unreachable, Status::False, &message, now)
         }
-        Scheduling::Undecided(message) => standing(view, Status::Unknown, message, now),
+        Scheduling::Undecided(message) => {
+            standing(view, unreachable, Status::Unknown, message, now)
+        }
         Scheduling::Pending => {
             let kept = PlacementStatus {
                 observed_resource_index: latest_index(view).map(str::to_owned),
@@ -95,7 +108,12 @@ pub fn aggregate(view: &AggregateView<'_>, now: Timestamp) -> Aggregate {
                 "spec.policy.clusterNames does not name a cluster yet{}",
                 notes.unwrap_or_default()
             );
-            decided(view, not_done(view, Status::Unknown, message), now)
+            decided(
+                view,
+                unreachable,
+                not_done(view, Status::Unknown, message),
+                now,
+            )
         }
         Scheduling::Decided {
             fulfilled,
@@ -113,7 +131,7 @@ pub fn aggregate(view: &AggregateView<'_>, now: Timestamp) -> Aggregate {
                 message: message.to_owned(),
                 observed_generation: Some(view.generation),
             };
-            decided(view, scheduled, now)
+            decided(view, unreachable, scheduled, now)
         }
     }
 }
@@ -129,6 +147,7 @@ fn names_nobody(policy: Option<&PlacementPolicy>) -> bool {
 /// The current state is still reported, per cluster and in total.
 fn standing(
     view: &AggregateView<'_>,
+    unreachable: &Unreachable<'_>,
     scheduled: Status,
     message: &str,
     now: Timestamp,
@@ -142,7 +161,7 @@ fn standing(
         generation,
         ..*view
     };
-    decided(&view, scheduled, now)
+    decided(&view, unreachable, scheduled, now)
 }
 
 fn not_done<'a>(view: &AggregateView<'_>, status: Status, message: String) -> NewCondition<'a> {
@@ -172,14 +191,21 @@ fn unscheduled(
     Aggregate::new(status)
 }
 
-fn decided(view: &AggregateView<'_>, scheduled: NewCondition<'_>, now: Timestamp) -> Aggregate {
+fn decided(
+    view: &AggregateView<'_>,
+    unreachable: &Unreachable<'_>,
+    scheduled: NewCondition<'_>,
+    now: Timestamp,
+) -> Aggregate {
     let (chosen, refused) = split(view.decisions);
     let previous = Previous::of(view.previous);
     let clusters: Vec<Cluster<'_>> = chosen
         .iter()
         .map(|decision| {
             let old = previous.named.get(decision.cluster_name.as_str()).copied();
-            cluster::selected(view, decision, old, now)
+            let mut cluster = cluster::selected(view, decision, old, now);
+            reachable::mark(&mut cluster.entry, unreachable, view.generation);
+            cluster
         })
         .collect();
     let slots = match view.scheduling {
@@ -385,6 +411,10 @@ impl Aggregate {
                 Class::Settled
             };
             let entry = cluster.entry;
+            let class = match reachable::mark_of(&entry) {
+                Some(_) => class.min(Class::Changing),
+                None => class,
+            };
             entries.push(Ranked { class, entry });
         }
         entries.extend(slots.into_iter().map(|entry| Ranked {

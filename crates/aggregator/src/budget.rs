@@ -12,7 +12,7 @@ pub enum Class {
     Unfilled,
     /// A condition is False.
     Failing,
-    /// A condition is Unknown, or the cluster waits for its turn.
+    /// A condition is Unknown, or the cluster is unreachable or waits for its turn.
     Changing,
     /// Every condition is True.
     Settled,

@@ -20,12 +20,14 @@
 mod aggregate;
 mod budget;
 mod cluster;
+pub mod reachable;
 pub mod readiness;
 mod rollup;
+pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate, omitted_clusters};
+pub use aggregate::{Aggregate, Counts, aggregate, aggregate_with, omitted_clusters};
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,
     SnapshotView, StatusForm, bindings_by_cluster, unfilled_slots,

@@ -11,6 +11,7 @@
 
 use jiff::Timestamp;
 use windlass_api::Condition;
+use windlass_api::cause::Cause;
 use windlass_api::conditions::{BindingReason, Reason, Status};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
@@ -22,8 +23,8 @@ use crate::aggregate::position;
 
 /// The reason of a cluster's condition after `spec.strategy.timeout`.
 const TIMEOUT: &str = BindingReason::Timeout.as_str();
-/// Bytes of a message. The condition that it comes from has the full text.
-const MESSAGE_LIMIT: usize = 256;
+/// Bytes of a message.
+const MESSAGE_LIMIT: usize = 2048;
 
 /// Which of kstatus's conditions is True.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,16 +67,12 @@ impl Readiness {
     /// Shortens a long message.
     #[must_use]
     pub fn new(state: State, reason: &str, message: &str) -> Self {
-        let start = text::start(message, MESSAGE_LIMIT);
-        let rest = if start.len() < message.len() {
-            "..."
-        } else {
-            ""
-        };
+        let mut message = message.to_owned();
+        text::fit_middle(&mut message, MESSAGE_LIMIT);
         Self {
             state,
             reason: reason.to_owned(),
-            message: format!("{start}{rest}"),
+            message,
         }
     }
 
@@ -115,6 +112,24 @@ impl Readiness {
         } else {
             timed_out(status, |_| true).unwrap_or_else(|| with(State::Reconciling))
         }
+    }
+
+    /// What the hub has reported for the current generation. With `--status-form=kubefleet`, it reports nothing.
+    #[must_use]
+    pub fn reported(placement: &Placement) -> Option<Self> {
+        let list = placement.status.as_ref()?.conditions.as_deref()?;
+        let ready = conditions::find(list, State::Ready.as_str())
+            .filter(|ready| ready.observed_generation >= placement.metadata.generation)?;
+        let mut states = State::ALL.into_iter();
+        let state = states.find(|state| conditions::is_true(list, state.as_str()));
+        let state = state.unwrap_or(State::Reconciling);
+        Some(Self::new(state, &ready.reason, &ready.message))
+    }
+
+    /// Whether a problem on a cluster keeps the rollout from finishing.
+    #[must_use]
+    pub fn is_blocked(&self) -> bool {
+        Cause::parse(&self.reason).is_some()
     }
 
     /// Sets the conditions and the observed generation.

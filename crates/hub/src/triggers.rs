@@ -5,7 +5,7 @@
 //! | placement | itself | its own, if delivery depends on the change | Addons that use it |
 //! | its policy or resource snapshots, or the copy of its status | the one that owns it | | |
 //! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted |
-//! | member cluster | those that it can affect ([`ClusterChange`]) | those for it, if delivery depends on the change | itself |
+//! | member cluster | those that it can affect ([`ClusterChange`]); its own, if it becomes unreachable or comes back | those for it, if delivery depends on the change | itself |
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
 //! | Work | | the one that it belongs to | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |
@@ -31,6 +31,7 @@ use k8s_openapi::api::core::v1::{Namespace, Node, Secret};
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::core::PartialObjectMeta;
 use kube::{Resource, ResourceExt};
+use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
@@ -222,7 +223,9 @@ impl Triggers {
             let is_reachable_again = new.and_then(reachable_since) > old.and_then(reachable_since);
             let relabelled = old.map(ResourceExt::labels) != new.map(ResourceExt::labels);
             let all = delivery_differs(old, new);
-            if all || is_reachable_again || relabelled || !concerns.to_none() {
+            let contact_differs =
+                old.and_then(unreachable_since) != new.and_then(unreachable_since);
+            if all || is_reachable_again || contact_differs || relabelled || !concerns.to_none() {
                 let leaves = new.is_some_and(|new| new.metadata.deletion_timestamp.is_some());
                 for binding in bindings.by_index(BY_CLUSTER, &change.key.name) {
                     // The effect of overrides depends on the labels. Clocks stop while a cluster is away.
@@ -233,7 +236,9 @@ impl Triggers {
                         enqueue(&queues.bindings, ObjectKey::of(&*binding), change.initial);
                     }
                     // A binding whose placement is missing must not stop a cluster from leaving.
-                    if let Some(parent) = placement_of(&*binding).filter(|_| leaves) {
+                    if let Some(parent) =
+                        placement_of(&*binding).filter(|_| leaves || contact_differs)
+                    {
                         enqueue(&queues.placements, parent, change.initial);
                     }
                 }

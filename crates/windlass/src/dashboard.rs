@@ -158,6 +158,18 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
+/// Serves the dashboard with the client's credentials, until the future is dropped. Also returns its address.
+pub async fn serve(
+    client: kube::Client,
+    filter: ApiFilter,
+) -> Result<(String, BoxFuture<'static, Infallible>), Failure> {
+    let access = Access::own(client, "").await?;
+    let listener = bind(None).await?;
+    let url = format!("http://{}/", listener.local_addr()?);
+    let app = App::new(access, Vec::new(), filter);
+    Ok((url, server::serve(listener, app).boxed()))
+}
+
 async fn bind(port: Option<u16>) -> Result<TcpListener, Failure> {
     let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let address = at(port.unwrap_or(PORT));

@@ -1,33 +1,30 @@
 //! `windlass demo`: a hub and simulated clusters in one process, an app placed on them, and changes that roll through.
 
 mod scene;
+mod step;
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use clap::Parser;
 use clap::builder::FalseyValueParser;
 use futures::{StreamExt, TryStreamExt};
-use kube::{Api, Client};
+use kube::Client;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use windlass_api::member::MemberCluster;
-use windlass_api::scoped::Placement;
+use windlass_api::text;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
-use windlass_cluster::{ApiError, Writer, clock};
-use windlass_status::conditions::is_true;
+use windlass_cluster::{Writer, clock};
 
 use self::scene::Scene;
-use crate::cli::{self, Failure, api_failure, print_line};
+use self::step::Steps;
+use crate::cli::{self, Failure, print_line};
 use crate::log::{self, LogFormat};
-use crate::{hub, join, status};
+use crate::{dashboard, hub, join};
 
 /// Users go on with `kubectl apply --server-side`, and own what the demo has applied.
 const FIELD_MANAGER: &str = "kubectl";
-/// How long any step may take, on a slow machine.
-const STEP_TIMEOUT: Duration = Duration::from_secs(300);
 /// Clusters that join at once.
 const AT_ONCE: usize = 16;
 
@@ -83,34 +80,37 @@ fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
     Ok(Folder { path, is_temporary })
 }
 
-/// A heading.
-fn head(text: &str) {
-    print_line(&format!("\n== {text}"));
-}
-
 pub async fn run(args: Args) -> Result<(), Failure> {
     log::start(LogFormat::Text, "error")?;
     let end = shutdown_signal()?;
     let folder = folder(args.dir)?;
     let shown = async {
-        head(&format!(
-            "Starting a hub and {} simulated clusters in this process",
+        print_line(&format!(
+            "A hub and {} clusters run in this process. The clusters are simulated; the hub is the real one.\n",
             args.clusters
         ));
-        print_line("API servers and workloads are simulated; the hub is the real one.");
         allow_many_connections();
         let scene = Scene::start(&folder.path, args.clusters).await?;
-        let mut hub = run_hub(&scene.kubeconfig("hub"))?;
+        let options = hub_options(&scene.kubeconfig("hub"))?;
+        let filter = options.filter.clone();
+        let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
+        let played = async {
+            let client = cli::client(Files::from(&scene.kubeconfig("hub")).read()?).await?;
+            show(&scene, &client).await?;
+            let (url, served) = dashboard::serve(client, filter).await?;
+            suggest_commands(&scene);
+            print_line(&format!("\nThe dashboard is at {url}"));
+            if args.once {
+                return Ok(());
+            }
+            print_line("Press Ctrl-C to stop the demo.");
+            match served.await {}
+        };
         tokio::select! {
             biased;
-            shown = show(&scene, args.clusters) => shown?,
-            ended = &mut hub => return ended?,
+            played = played => played,
+            ended = hub => Ok(ended??),
         }
-        if args.once {
-            return Ok(());
-        }
-        print_line("\nPress Ctrl-C to stop the demo.");
-        hub.await?
     };
     tokio::select! {
         biased;
@@ -130,38 +130,28 @@ fn allow_many_connections() {
     let _ = setrlimit(Resource::Nofile, raised);
 }
 
-/// Shows everything.
-async fn show(scene: &Scene, clusters: u16) -> Result<(), Failure> {
-    let kubeconfig = scene.kubeconfig("hub");
-    let client = cli::client(Files::from(&kubeconfig).read()?).await?;
+/// Runs the steps.
+async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
+    let steps = Steps::watch(client, scene.members().count());
+    tokio::try_join!(biased; join_all(scene), steps.joined("Join the clusters"))?;
 
-    head("Joining the clusters");
-    join_all(scene).await?;
-    joined(&client, clusters.into()).await?;
-    print_line(&format!("{clusters} clusters have joined."));
-
-    head("Placing an app: a Namespace with a ConfigMap, a Deployment and a Service");
     scene::place(&writer, "example/web:1").await?;
-    status::follow(&client, "web", STEP_TIMEOUT).await?;
+    steps.ready("Place an app on all of them", 0).await?;
 
-    head("A change rolls through, a fifth of the clusters at a time");
     scene::place(&writer, "example/web:2").await?;
-    status::follow(&client, "web", STEP_TIMEOUT).await?;
+    steps
+        .ready("Roll out a new image, 20% at a time", 1)
+        .await?;
 
     let broken = scene.break_image("example/web:3");
-    let who = match broken.as_slice() {
-        [one] => one.clone(),
-        several => format!("{} clusters", several.len()),
-    };
-    head(&format!(
-        "The next change has an image that {who} can't pull: the rollout stops there"
-    ));
     scene::place(&writer, "example/web:3").await?;
-    stopped(&client, &broken).await?;
-    status::show(&client, "web").await?;
-
-    suggest_commands(scene);
+    let title = format!(
+        "Roll out an image that {} can't pull",
+        text::count(broken, "cluster")
+    );
+    let summary = steps.blocked(&title, 2).await?;
+    print_line(&format!("\n{summary}"));
     Ok(())
 }
 
@@ -169,11 +159,11 @@ async fn show(scene: &Scene, clusters: u16) -> Result<(), Failure> {
 fn suggest_commands(scene: &Scene) {
     let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
     let (windlass, hub) = (itself.display(), scene.kubeconfig("hub"));
-    head("Look around (another terminal)");
+    print_line("\nTry these commands in another terminal:");
     for (command, note) in [
         (format!("export KUBECONFIG={}", hub.display()), ""),
-        ("kubectl get crp,cluster".to_owned(), ""),
-        (format!("{windlass} dashboard"), ""),
+        ("kubectl get crp".to_owned(), ""),
+        ("kubectl get cluster -L region,stage".to_owned(), ""),
         (format!("{windlass} status web"), ""),
         (
             "kubectl --namespace web set image deployment/app web=example/web:4".to_owned(),
@@ -192,7 +182,7 @@ fn suggest_commands(scene: &Scene) {
     }
 }
 
-fn run_hub(kubeconfig: &Path) -> Result<tokio::task::JoinHandle<Result<(), Failure>>, Failure> {
+fn hub_options(kubeconfig: &Path) -> Result<windlass_hub::HubOptions, Failure> {
     let kubeconfig = kubeconfig.to_string_lossy();
     let flags = [
         "hub",
@@ -202,15 +192,14 @@ fn run_hub(kubeconfig: &Path) -> Result<tokio::task::JoinHandle<Result<(), Failu
         "--health-probe-bind-address=0",
         "--leader-elect=false",
     ];
-    let options = hub::options(Hub::try_parse_from(flags)?.args)?;
-    Ok(clock::spawn("hub", async move {
-        Ok(windlass_hub::run(options, std::future::pending()).await?)
-    }))
+    hub::options(Hub::try_parse_from(flags)?.args)
 }
 
 async fn join_all(scene: &Scene) -> Result<(), Failure> {
     let hub = scene.kubeconfig("hub");
-    let join = |name: &String| {
+    let clusters = scene.members().count();
+    let join = |(position, name): (usize, &String)| {
+        let [region, stage] = scene::labels(position, clusters);
         let (hub, member) = (hub.clone(), scene.kubeconfig(name));
         let name = name.clone();
         async move {
@@ -219,6 +208,10 @@ async fn join_all(scene: &Scene) -> Result<(), Failure> {
                 "join",
                 &name,
                 "--quiet",
+                "--label",
+                &region,
+                "--label",
+                &stage,
                 "--hub-kubeconfig",
                 &hub,
                 "--member-kubeconfig",
@@ -227,52 +220,6 @@ async fn join_all(scene: &Scene) -> Result<(), Failure> {
             join::run(Join::try_parse_from(flags)?.args).await
         }
     };
-    let all = futures::stream::iter(scene.members().map(join).collect::<Vec<_>>());
+    let all = futures::stream::iter(scene.members().enumerate().map(join).collect::<Vec<_>>());
     all.buffer_unordered(AT_ONCE).try_collect().await
-}
-
-/// Waits until a look finds what it looks for.
-async fn until<F: Future<Output = Result<bool, ApiError>>>(
-    what: &str,
-    check: impl Fn() -> F,
-) -> Result<(), Failure> {
-    let deadline = clock::monotonic() + STEP_TIMEOUT;
-    loop {
-        match check().await {
-            Ok(true) => return Ok(()),
-            Err(error) if clock::monotonic() > deadline => return Err(api_failure(what, &error)),
-            _ if clock::monotonic() > deadline => {
-                return Err(format!("{what} takes too long").into());
-            }
-            _ => clock::sleep(Duration::from_millis(200)).await,
-        }
-    }
-}
-
-async fn joined(hub: &Client, count: usize) -> Result<(), Failure> {
-    let api: &Api<MemberCluster> = &Api::all(hub.clone());
-    let is_joined = |cluster: &&MemberCluster| {
-        let status = cluster.status.as_ref();
-        let conditions = status.and_then(|status| status.conditions.as_deref());
-        is_true(conditions.unwrap_or_default(), "Joined")
-    };
-    until("joining the clusters", || async move {
-        let list = api
-            .list(&Default::default())
-            .await
-            .map_err(ApiError::from_kube)?;
-        Ok(list.items.iter().filter(is_joined).count() == count)
-    })
-    .await
-}
-
-/// Waits until clusters have the latest version, and it is not available there.
-async fn stopped(hub: &Client, clusters: &[String]) -> Result<(), Failure> {
-    let api: &Api<Placement> = &windlass_hub::caches::scoped::api_in(hub.clone(), "");
-    until("the rollout", || async move {
-        let placement = api.get("web").await.map_err(ApiError::from_kube)?;
-        let mut clusters = clusters.iter();
-        Ok(clusters.all(|cluster| status::is_held_up(&placement, cluster)))
-    })
-    .await
 }

@@ -32,9 +32,6 @@ use crate::connection::Connection;
 use crate::listing::{self, Listing, Row};
 use crate::output::Output;
 
-/// Clusters in a table that nobody asked for.
-const ROWS: usize = 20;
-
 #[derive(clap::Args)]
 pub struct Args {
     /// What to show: a placement (`web`, `crp/web`, `rp/web`), all Addons (`addons`), one Addon (`addon/web`), or an
@@ -215,20 +212,6 @@ pub fn placement_key(what: &str, namespace: &str) -> Result<ObjectKey, Failure> 
     }
 }
 
-/// Prints how a ClusterResourcePlacement fares, and returns once it is complete on every cluster.
-pub async fn follow(hub: &Client, name: &str, limit: Duration) -> Result<(), Failure> {
-    let key = ObjectKey::cluster(name);
-    watch::follow(api_in(hub.clone(), ""), &key, Output::Table, Some(limit)).await
-}
-
-/// Prints how a ClusterResourcePlacement fares on each cluster.
-pub async fn show(hub: &Client, name: &str) -> Result<(), Failure> {
-    let api: Api<Placement> = api_in(hub.clone(), "");
-    let placement = api.get(name).await.map_err(ApiError::from_kube);
-    let placement = placement.map_err(|error| api_failure("reading the placement", &error))?;
-    cli::print(&of_clusters(&placement, now(), Some(ROWS), None))
-}
-
 /// Why a cluster is not done with a version of a placement, as far as the placement's status says.
 pub fn unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> Option<String> {
     let mut entries = placement::entries(placement).iter();
@@ -236,21 +219,6 @@ pub fn unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> 
     let reported =
         placement::cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
     (entry.observed_resource_index.as_deref() == index).then(|| reported.message.clone())
-}
-
-/// Whether a cluster has the latest version, and says that it is not available.
-pub fn is_held_up(placement: &Placement, cluster: &str) -> bool {
-    let Some(status) = &placement.status else {
-        return false;
-    };
-    let entries = status.placement_statuses.iter().flatten();
-    let mut entries = entries.filter(|entry| entry.cluster_name.as_deref() == Some(cluster));
-    entries.any(|entry| {
-        let reported = placement::cluster_summary_condition(entry);
-        entry.observed_resource_index == status.observed_resource_index
-            && reported
-                .is_some_and(|reported| reported.type_ == "Available" && reported.status == "False")
-    })
 }
 
 /// Where a placement is.

@@ -3,6 +3,8 @@
 //! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
 //! placement's generation hasn't changed. So the command also reads the objects, and runs the hub's planner on them.
 
+mod tolerance;
+
 use std::time::Duration;
 
 use futures::TryStreamExt;
@@ -10,6 +12,7 @@ use futures::stream::FuturesUnordered;
 use kube::Client;
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
@@ -17,8 +20,8 @@ use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, HubState, Proposal};
 use windlass_plan::placement::{plan, readiness};
-use windlass_status::conditions;
 
+use self::tolerance::Tolerance;
 use crate::cli::{self, Exit, Failure, api_failure};
 use crate::connection::Connection;
 use crate::placeable::Placeable;
@@ -51,6 +54,15 @@ pub struct Args {
     /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
     #[arg(long)]
     status_only: bool,
+    /// How many selected clusters may be unreachable, whatever version they have: a number, or a percentage such as
+    /// 10%, which is rounded down.
+    #[arg(
+        long,
+        env = "WINDLASS_MAX_UNREACHABLE",
+        value_name = "N | N%",
+        default_value = "0"
+    )]
+    max_unreachable: Tolerance,
     #[command(flatten)]
     connection: Connection,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
@@ -67,11 +79,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
     let hub = cli::client(args.connection.files().read()?).await?;
     let until = clock::monotonic() + args.timeout;
+    let terms = Terms {
+        filter: filter.as_ref(),
+        tolerance: args.max_unreachable,
+    };
     let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
         let mut last = waiting("The API server has not answered");
         let waited =
-            tokio::time::timeout_at(until, until_settled(&hub, &key, filter.as_ref(), &mut last))
-                .await;
+            tokio::time::timeout_at(until, until_settled(&hub, &key, terms, &mut last)).await;
         waited.unwrap_or(Ok(()))?;
         let (name, why) = (status::text(&key), line(&last.message));
         let (code, problem) = match last.state {
@@ -95,11 +110,19 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     all.try_collect().await
 }
 
-/// Updates `last` until it is Ready or Stalled. Without a filter, it reads only the status.
+/// What counts as ready.
+#[derive(Clone, Copy)]
+struct Terms<'a> {
+    /// Without a filter, only the status is read.
+    filter: Option<&'a ApiFilter>,
+    tolerance: Tolerance,
+}
+
+/// Updates `last` until it is Ready or Stalled.
 async fn until_settled(
     hub: &Client,
     key: &ObjectKey,
-    filter: Option<&ApiFilter>,
+    terms: Terms<'_>,
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
@@ -126,10 +149,16 @@ async fn until_settled(
             .filter(|placement| placement.metadata.deletion_timestamp.is_none());
         let placement = placement
             .ok_or_else(|| format!("{} does not exist, or is being deleted", status::text(key)))?;
-        let (mut found, mut pause) = (reported(&placement), Duration::MAX);
-        if let Some(filter) = filter.filter(|_| found.state != State::Reconciling) {
-            found = confirmed(hub, &placement, filter, found).await?;
+        let (mut found, mut pause) = (reported(&placement, terms.tolerance), Duration::MAX);
+        // A status in KubeFleet's form does not say that only unreachable clusters are left.
+        let may_be_done = found.state != State::Reconciling
+            || !terms.tolerance.is_zero() && Readiness::reported(&placement).is_none();
+        if let Some(filter) = terms.filter.filter(|_| may_be_done) {
+            found = confirmed(hub, &placement, (filter, terms.tolerance), found).await?;
             (pause, delay) = (delay, (delay * 2).min(RECHECK.1));
+        }
+        if needs_attention(&found) && found.message != last.message {
+            eprintln!("{}: {}", status::text(key), line(&found.message));
         }
         *last = found;
         if last.state != State::Reconciling {
@@ -141,23 +170,24 @@ async fn until_settled(
 }
 
 /// What the status says. With `--status-form=kubefleet`, it has no summary.
-fn reported(placement: &Placement) -> Readiness {
+fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
     let status = placement.status.clone().unwrap_or_default();
-    let list = status.conditions.as_deref().unwrap_or_default();
-    let summary = State::ALL.into_iter().find_map(|state| {
-        let found = conditions::find(list, state.as_str())?;
-        let holds = conditions::is_true(list, state.as_str())
-            && status.observed_generation == placement.metadata.generation;
-        holds.then(|| Readiness::new(state, &found.reason, &found.message))
-    });
-    summary.unwrap_or_else(|| Readiness::of(placement, &status))
+    let reported = Readiness::reported(placement);
+    let reported = reported.unwrap_or_else(|| Readiness::of(placement, &status));
+    tolerance.apply(reported, tolerance::count(&status))
+}
+
+/// Whether to tell the user at once, and not only after the timeout.
+fn needs_attention(found: &Readiness) -> bool {
+    found.state == State::Reconciling
+        && (found.is_blocked() || found.reason == READY_WHERE_REACHABLE)
 }
 
 /// Checks a reported result against the objects on the hub.
 async fn confirmed(
     hub: &Client,
     placement: &Placement,
-    filter: &ApiFilter,
+    (filter, tolerance): (&ApiFilter, Tolerance),
     reported: Readiness,
 ) -> Result<Readiness, Failure> {
     let proposal = Proposal {
@@ -166,7 +196,7 @@ async fn confirmed(
         filter: filter.clone(),
     };
     match preview::read(hub, proposal).await {
-        Ok(state) => Ok(compared(&state, reported)),
+        Ok(state) => Ok(compared(&state, reported, tolerance)),
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
@@ -175,7 +205,7 @@ async fn confirmed(
     }
 }
 
-fn compared(state: &HubState, reported: Readiness) -> Readiness {
+fn compared(state: &HubState, reported: Readiness, tolerance: Tolerance) -> Readiness {
     let plan = plan::plan(&state.picture);
     let is_new = plan.creates_snapshot();
     if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
@@ -187,13 +217,12 @@ fn compared(state: &HubState, reported: Readiness) -> Readiness {
              command has the same flags for what can be placed",
         );
     }
-    let planned = readiness::of(
-        &state.picture,
-        &plan.latest,
-        &plan.status.unwrap_or_default(),
-    );
-    if planned.state == reported.state {
-        reported
+    let counts = plan::summary(&state.picture, &plan).counts();
+    let planned = plan::readiness(&state.picture, &plan);
+    let is_silent = planned.reason == READY_WHERE_REACHABLE;
+    let planned = tolerance.apply(planned, (counts.unreachable, counts.total));
+    if is_silent || planned.state == reported.state {
+        planned
     } else {
         waiting(&planned.message)
     }

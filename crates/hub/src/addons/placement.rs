@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_addons::placed::{Placed, Why};
-use windlass_aggregator::readiness::is_summary;
+use windlass_aggregator::readiness::{Readiness, is_summary};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::cause::Cause;
 use windlass_api::conditions::Status;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
@@ -226,7 +228,19 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    summarize(&name, conditions)
+    blocked(placement).unwrap_or_else(|| summarize(&name, conditions))
+}
+
+/// The placement's own summary, if it names a cause or an unreachable cluster.
+fn blocked(placement: &Placement) -> Option<Placed> {
+    let readiness = Readiness::reported(placement)?;
+    let name = placement.name_any();
+    let message = format!("ClusterResourcePlacement {name}: {}", readiness.message);
+    match Cause::parse(&readiness.reason) {
+        Some(Cause::Unreachable) => Some(Placed::Progressing(message)),
+        Some(_) => Some(Placed::Failing(message)),
+        None => (readiness.reason == READY_WHERE_REACHABLE).then_some(Placed::Progressing(message)),
+    }
 }
 
 /// Summarizes the conditions of a placement. The text does not change while clusters finish one after the other. For

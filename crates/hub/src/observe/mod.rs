@@ -6,6 +6,7 @@
 
 pub mod actors;
 mod addons;
+mod blocked;
 pub mod collector;
 pub mod evictions;
 mod runs;
@@ -22,13 +23,13 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
 use parking_lot::{Mutex, MutexGuard};
 use prometheus::Registry;
-use windlass_api::Condition;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
+use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::events::{Severity, reference_to};
 use windlass_cluster::{Change, Events, KindOf, NewEvent, clock};
 use windlass_plan::owner::placement_of;
@@ -41,6 +42,7 @@ use windlass_status::transitions::{Transition, of_member, of_placement};
 
 pub use self::actors::{Skipped, rolled_up, selects, skipped};
 use self::addons::AddonObserver;
+use self::blocked::Blocked;
 use self::collector::FleetCollector;
 use self::evictions::{EvictionCollector, EvictionTally, State};
 use self::runs::RunObserver;
@@ -61,6 +63,7 @@ pub struct Observer {
     events: Events,
     runs: RunObserver,
     addons: AddonObserver,
+    blocked: Blocked,
     pub(crate) traces: Traces,
 }
 
@@ -83,6 +86,7 @@ impl Observer {
         let shown = EvictionCollector::new(evictions.clone(), Arc::clone(&leads))?;
         registry.register(Box::new(shown))?;
         let addons = AddonObserver::new(registry, Arc::clone(&leads))?;
+        let blocked = Blocked::new(registry)?;
         actors::register(registry)?;
         Ok(Self {
             tally,
@@ -91,6 +95,7 @@ impl Observer {
             events,
             runs,
             addons,
+            blocked,
             traces: Traces::default(),
         })
     }
@@ -107,6 +112,7 @@ impl Observer {
         let mut tally = self.lock();
         let Some(new) = &change.new else {
             tally.placement_gone(&name);
+            self.rollout_ended(&change.key);
             self.traces.end(&change.key, "Deleted");
             return;
         };
@@ -169,6 +175,23 @@ impl Observer {
         for transition in of_placement(Scope::of(old), old.status.as_ref(), new) {
             self.record_event(old, transition);
         }
+    }
+
+    /// The given placement now has this status, which has this summary.
+    pub(crate) fn rollout(
+        &self,
+        old: &Placement,
+        new: &PlacementStatus,
+        summary: &windlass_aggregator::summary::Summary,
+    ) {
+        if let Some(transition) = self.blocked.record(old, new, summary) {
+            self.record_event(old, transition);
+        }
+    }
+
+    /// A placement is being deleted, or was deleted.
+    pub(crate) fn rollout_ended(&self, placement: &ObjectKey) {
+        self.blocked.forget(placement);
     }
 
     /// The status of the given member cluster was replaced.

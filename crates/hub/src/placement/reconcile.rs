@@ -19,10 +19,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
-use windlass_plan::placement::picture::Writes;
-use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::placement::bindings;
+use windlass_plan::placement::picture::{Picture, Writes};
+use windlass_plan::placement::plan::{PlacementPlan, readiness, summary};
 use windlass_plan::placement::runs::RunStep;
-use windlass_plan::placement::{bindings, readiness};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, until};
@@ -87,6 +87,7 @@ impl Actor {
         self.world.queues.rate_limit.begins(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
             self.world.decisions.forget(key);
+            self.world.observer.rollout_ended(key);
             let next = self.remove(key, &placement).await;
             let evicted = self.evict_deleted(&placement).await;
             return Ok(next?.sooner(evicted?));
@@ -240,9 +241,8 @@ impl Actor {
         self.publish(&state, &plan);
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;
-        if let (Ok(_), Some(status)) = (&reported, &plan.status) {
-            let readiness = || readiness::of(&state.picture, &plan.latest, status);
-            self.world.observer.traces.reported(&key, readiness);
+        if reported.is_ok() {
+            self.observe(&state.picture, &plan);
         }
         let evicted = self.write_evictions(&mut state.picture, &mut plan).await;
         if let Some(error) = state.aborted {
@@ -259,6 +259,15 @@ impl Actor {
             self.reset_write_failures(&key);
         }
         Ok(self.next(&key, &state))
+    }
+
+    /// Shows a status that has been written in traces, metrics and events.
+    fn observe(&self, picture: &Picture, plan: &PlacementPlan) {
+        let Some(status) = &plan.status else { return };
+        let observer = &self.world.observer;
+        let result = || readiness(picture, plan);
+        observer.traces.reported(&picture.key(), result);
+        observer.rollout(&picture.placement, status, &summary(picture, plan));
     }
 
     fn next(&self, key: &ObjectKey, state: &State) -> Next {

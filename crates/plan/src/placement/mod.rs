@@ -14,6 +14,7 @@ mod run_facts;
 pub mod runs;
 pub mod status;
 pub mod status_copy;
+mod summary;
 #[cfg(test)]
 mod tests;
 pub mod versions;

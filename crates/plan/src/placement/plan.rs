@@ -9,7 +9,10 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::Scheduling;
+use windlass_aggregator::readiness::Readiness;
+use windlass_aggregator::summary::Summary;
 use windlass_api::binding::BindingState;
+use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Binding;
 use windlass_rollout::EvictionPlan;
 use windlass_scheduler::{
@@ -23,7 +26,7 @@ use super::run_facts::RunFacts;
 use super::runs::RunsPlan;
 use super::versions::{self, SnapshotPlan};
 pub use super::writes::{Missing, PlacementPlan};
-use super::{bindings, evictions, policy, runs, status};
+use super::{bindings, evictions, policy, readiness, runs, status, summary};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
@@ -56,6 +59,22 @@ pub fn plan(picture: &Picture) -> PlacementPlan {
         plan.status = Some(draft.status);
     }
     plan
+}
+
+/// The summary of the rollout after the writes of a plan.
+#[must_use]
+pub fn summary(picture: &Picture, plan: &PlacementPlan) -> Summary {
+    let after = after(picture, &plan.bindings);
+    let outdated = summary::outdated(&after, &plan.latest, &plan.bindings.held);
+    summary::of(&after, &plan.latest, &outdated)
+}
+
+/// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
+#[must_use]
+pub fn readiness(picture: &Picture, plan: &PlacementPlan) -> Readiness {
+    let none = PlacementStatus::default();
+    let status = plan.status.as_ref().unwrap_or(&none);
+    readiness::of_plan(&after(picture, &plan.bindings), plan, status)
 }
 
 /// Decides about snapshots, clusters and bindings alone. This is what a simulation of the rollout repeats.

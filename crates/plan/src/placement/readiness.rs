@@ -1,25 +1,73 @@
-//! Whether the version on the hub runs everywhere. The other conditions may describe an earlier version.
+//! Whether the version on the hub runs everywhere, and if not, why. The other conditions may describe an earlier
+//! version, or the last report of an unreachable cluster. The first matching row applies:
+//!
+//! | situation | state | reason |
+//! |---|---|---|
+//! | the selection is unknown, or no cluster is selected | as the other conditions say | theirs |
+//! | the API server rejects the snapshot | Stalled | SnapshotRejected |
+//! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
+//! | a cluster has timed out on the latest version | Stalled | Timeout |
+//! | a cluster blocks the rollout, and a reachable one is not updated | Reconciling | the commonest cause |
+//! | too few clusters are selected | Reconciling | that of Scheduled |
+//! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
+//! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
+//! | otherwise | as the other conditions say | theirs |
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
-use windlass_aggregator::readiness::{Readiness, State, clear, timed_out};
-use windlass_api::binding::BindingState;
+use windlass_aggregator::readiness::{Readiness, State, clear};
+use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
+use windlass_api::Condition;
+use windlass_api::cause::Cause;
+use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
 use windlass_api::placement::PlacementStatus;
-use windlass_api::scoped::Binding;
+use windlass_api::scoped::Scope;
+use windlass_status::conditions::{self, find};
 
 use super::bindings::behind;
-use super::picture::Picture;
+use super::picture::{Picture, Writes};
+use super::runs::RunsPlan;
+use super::summary;
+use super::writes::PlacementPlan;
 use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
 pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
+const ROLLOUT_PENDING: &str = "RolloutPending";
 
-/// The readiness of a status that was computed from this picture.
+/// The readiness of a status that was computed from this picture. It does not name update runs, unlike
+/// [`super::plan::readiness`].
 #[must_use]
 pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) -> Readiness {
+    let strategy = Some(picture.strategy());
+    let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
+    decide(picture, latest, &held, &RunsPlan::default(), status)
+}
+
+/// The readiness of a plan's status. The picture includes the plan's writes.
+pub(super) fn of_plan(
+    picture: &Picture,
+    plan: &PlacementPlan,
+    status: &PlacementStatus,
+) -> Readiness {
+    decide(
+        picture,
+        &plan.latest,
+        &plan.bindings.held,
+        &plan.runs,
+        status,
+    )
+}
+
+fn decide(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    held: &BTreeSet<String>,
+    runs: &RunsPlan,
+    status: &PlacementStatus,
+) -> Readiness {
     let reported = Readiness::of(&picture.placement, status);
     if picture.unselected.is_some() {
         return reported;
@@ -27,63 +75,96 @@ pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) 
     if let Some(why) = &picture.refused {
         return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
     }
-    if reported.state == State::Reconciling {
-        return reported;
+    let outdated = summary::outdated(picture, latest, held);
+    let summary = summary::of(picture, latest, &outdated);
+    let counts = summary.counts();
+    let unfulfilled = unfulfilled(picture, status);
+    let is_done = summary.is_done_where_reachable();
+    let is_over = match counts.total {
+        0 => reported.state != State::Reconciling,
+        _ => {
+            summary.has_timed_out()
+                || unfulfilled.is_none() && counts.failing + counts.updating == 0
+        }
+    };
+    if is_over && let Some(pending) = pending(picture) {
+        return pending;
     }
-    if picture.snapshot_waits {
-        let message = "The selected resources have changed; waiting for their snapshot";
-        return Readiness::new(State::Reconciling, "SnapshotPending", message);
+    let has_silence = counts.unreachable > 0 && picture.writes == Writes::Expected;
+    let mut message = summary.to_string();
+    if let Some(scheduled) = unfulfilled {
+        message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
     }
-    if picture.manifests.is_empty() {
-        let message = "The resource selectors match no object on the hub";
-        return Readiness::new(State::Reconciling, "NoResourceSelected", message);
+    let pause =
+        pause(latest, runs).filter(|_| picture.is_external() && !outdated.is_empty() && !is_done);
+    if let Some(pause) = &pause {
+        message = format!("{message} {pause}.");
     }
-    if !picture.is_external() {
-        return reported;
-    }
-    let outdated = outdated(picture, latest);
-    if outdated.is_empty() {
-        return reported;
-    }
-    // A run can fix a cluster only if the hub has something newer for it.
-    timed_out(status, |cluster| !outdated.contains(cluster)).unwrap_or_else(|| {
-        let message = format!(
-            "Waiting for an update run to roll out index {} and the current overrides",
-            latest.index
-        );
-        Readiness::new(State::Reconciling, "RolloutPending", &message)
-    })
+    // An unreachable cluster is not what keeps the others waiting if they are done, or wait for a run.
+    let blocks = |cause: &Cause| *cause != Cause::Unreachable || !is_done && pause.is_none();
+    let cause = summary.blocking().next().filter(blocks);
+    let reason = match (cause, unfulfilled) {
+        _ if summary.has_timed_out() => {
+            return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
+        }
+        (Some(cause), _) => cause.as_str(),
+        _ if is_done && !has_silence => return reported,
+        (None, Some(scheduled)) => &scheduled.reason,
+        (None, None) if is_done => READY_WHERE_REACHABLE,
+        (None, None) if pause.is_some() => ROLLOUT_PENDING,
+        (None, None) => PROGRESSING,
+    };
+    Readiness::new(State::Reconciling, reason, &message)
 }
 
-/// The selected clusters that lack the latest snapshot or overrides.
-fn outdated(picture: &Picture, latest: &LatestSnapshot) -> BTreeSet<String> {
-    let is_selected = |binding: &&Arc<Binding>| {
-        binding.metadata.deletion_timestamp.is_none()
-            && binding.spec.state != BindingState::Unscheduled
+/// The condition Scheduled, unless it is True.
+fn unfulfilled<'a>(picture: &Picture, status: &'a PlacementStatus) -> Option<&'a Condition> {
+    let type_ = placement_scheduled(Scope::of(&*picture.placement));
+    find(status.conditions.as_deref()?, type_)
+        .filter(|scheduled| conditions::status(scheduled) != Status::True)
+}
+
+/// Why the latest snapshot is not what the user waits for.
+fn pending(picture: &Picture) -> Option<Readiness> {
+    let (reason, message) = if picture.snapshot_waits {
+        let message = "The selected resources have changed; waiting for their snapshot";
+        ("SnapshotPending", message)
+    } else if picture.manifests.is_empty() {
+        let message = "The resource selectors match no object on the hub";
+        ("NoResourceSelected", message)
+    } else {
+        return None;
     };
-    let selected: Vec<_> = picture
-        .bindings
+    Some(Readiness::new(State::Reconciling, reason, message))
+}
+
+/// Under External, why no update run moves the clusters that lack the latest version.
+fn pause(latest: &LatestSnapshot, runs: &RunsPlan) -> Option<String> {
+    let Some(name) = &runs.rolling else {
+        return Some(format!(
+            "Waiting for an update run to roll out index {} and the current overrides",
+            latest.index
+        ));
+    };
+    let step = runs
+        .steps
         .iter()
-        .filter(is_selected)
-        .cloned()
-        .collect();
-    let lack_overrides = behind(&selected, latest, &picture.overrides, None);
-    selected
-        .iter()
-        .filter(|binding| {
-            binding.spec.resource_snapshot_name != latest.name
-                || lack_overrides.contains(&binding.name_any())
-        })
-        .map(|binding| binding.spec.target_cluster.clone())
-        .collect()
+        .find(|step| step.run.name_any() == *name)?;
+    let conditions = step.plan.status.conditions.as_deref()?;
+    let progressing = find(conditions, RunCondition::Progressing.as_str())?;
+    matches!(
+        RunReason::parse(&progressing.reason),
+        Some(RunReason::UpdateRunWaiting | RunReason::UpdateRunStopped)
+    )
+    .then(|| format!("Update run {name}: {}", progressing.message))
 }
 
 /// Adds the readiness to a status, unless the status must look like KubeFleet's.
-pub(super) fn report(picture: &Picture, latest: &LatestSnapshot, status: &mut PlacementStatus) {
+pub(super) fn report(picture: &Picture, plan: &PlacementPlan, status: &mut PlacementStatus) {
     match picture.status_form {
         StatusForm::KubeFleet => clear(status),
         StatusForm::Observed(_) => {
-            of(picture, latest, status).report(&picture.placement, status, picture.now);
+            of_plan(picture, plan, status).report(&picture.placement, status, picture.now);
         }
     }
 }

@@ -28,7 +28,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use super::bindings::{Digests, apply_strategy, staying};
 use super::picture::Picture;
 use super::protection::would_hold;
-use super::{policy, records};
+use super::{policy, records, summary};
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
@@ -253,6 +253,7 @@ impl<'a> Views<'a> {
         let mut exceptions = Exceptions::default();
         exceptions.protected.clone_from(&self.protected);
         records::note_relabelled(self.facts.picture, run, &mut exceptions);
+        exceptions.blocked = summary::blocked_in(self.facts.picture, self.facts.latest, run);
         advance_with(&view, &exceptions, self.facts.picture.now)
     }
 }

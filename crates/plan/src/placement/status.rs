@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::{
     Aggregate, AggregateView, BindingView, Budget, Mode, Scheduling, SnapshotView, StatusForm,
-    aggregate, bindings_by_cluster,
+    aggregate_with, bindings_by_cluster, reachable,
 };
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::{SCHEDULED, Status};
@@ -117,7 +117,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan) -> Draft {
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
     set_deletion_held(picture, &mut status);
-    readiness::report(picture, latest, &mut status);
+    readiness::report(picture, plan, &mut status);
     Draft {
         status,
         missing: contents.missing,
@@ -135,7 +135,7 @@ pub(super) fn undecided(
     let generation = decided_generation(&picture.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status = standing(placement, scheduling, picture.status_form, picture.now);
-        readiness::report(picture, latest, &mut status);
+        readiness::report(picture, plan, &mut status);
         return Draft {
             status,
             missing: None,
@@ -170,7 +170,7 @@ pub(super) fn undecided(
     if picture.kept.is_some() {
         set_deletion_held(picture, &mut status);
     }
-    readiness::report(picture, latest, &mut status);
+    readiness::report(picture, plan, &mut status);
     Draft {
         status,
         missing: contents.missing,
@@ -300,7 +300,11 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
             ..Budget::default()
         },
     };
-    aggregate(&view, picture.now)
+    let unreachable = match outcome.status_form {
+        StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
+        StatusForm::KubeFleet => BTreeMap::new(),
+    };
+    aggregate_with(&view, &unreachable, picture.now)
 }
 
 /// If nothing has been decided for a new generation yet, it does not show what the bindings do.

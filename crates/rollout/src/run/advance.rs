@@ -198,7 +198,8 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
         RunReason::UpdateRunProgressing
     };
     let doing = if is_back { "Rolling back" } else { "Updating" };
-    let (state, reason, message) = match verdict {
+    let is_updating = matches!(verdict, Verdict::Moving { .. } | Verdict::Stopping { .. });
+    let (state, reason, mut message) = match verdict {
         Verdict::Done => return end(pass.stamp, status, Ok(())),
         Verdict::Failed(message) | Verdict::Exceeded(message, _) => {
             return end(pass.stamp, status, Err(message));
@@ -252,6 +253,15 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             (Status::False, RunReason::UpdateRunStopped, message)
         }
     };
+    if let Some(blocked) = pass
+        .clusters
+        .exceptions
+        .blocked
+        .as_ref()
+        .filter(|_| is_updating)
+    {
+        message += &format!(". {blocked}");
+    }
     let list = &mut status.conditions;
     // If numbers are unknown for a moment, the message stays.
     let is_set = stamp::find(list, RunCondition::Progressing).is_some_and(|condition| {

@@ -47,6 +47,8 @@ pub struct Exceptions<'a> {
     pub relabelled_back: BTreeSet<&'a str>,
     /// They are no longer selected, but protection keeps their resources.
     pub protected: BTreeSet<&'a str>,
+    /// A sentence about the clusters in progress that report a problem.
+    pub blocked: Option<String>,
 }
 
 /// A member cluster.

@@ -13,6 +13,7 @@ use crate::crds;
 
 const APP: &str = include_str!("../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../docs/examples/placement.yaml");
+const REGIONS: [&str; 3] = ["europe", "america", "asia"];
 /// How long pods take until they are ready.
 const READY_AFTER: Duration = Duration::from_secs(1);
 
@@ -85,19 +86,27 @@ impl Scene {
         self.members.iter().map(|(name, _)| name)
     }
 
-    /// Has a fifth of the members fail to pull an image: as many as may be unavailable. Gives their names.
-    pub fn break_image(&self, image: &str) -> Vec<String> {
+    /// Makes a fifth of the members fail to pull an image: as many as may be unavailable. Returns their number.
+    pub fn break_image(&self, image: &str) -> usize {
         let broken = self
             .members
             .iter()
             .skip(1)
             .take(self.members.len().div_ceil(5));
-        let names = broken.map(|(name, member)| {
+        let number = broken.len();
+        for (_, member) in broken {
             member.set_workloads(workloads(&[image]));
-            name.clone()
-        });
-        names.collect()
+        }
+        number
     }
+}
+
+/// The labels of the member at this position. The first fifth are canaries.
+pub fn labels(position: usize, clusters: usize) -> [String; 2] {
+    let is_canary = position < clusters.div_ceil(5);
+    let stage = if is_canary { "canary" } else { "prod" };
+    let region = REGIONS[position % REGIONS.len()];
+    [format!("region={region}"), format!("stage={stage}")]
 }
 
 fn workloads(missing_images: &[&str]) -> Workloads {

@@ -5,7 +5,9 @@ use std::iter::once;
 
 use jiff::Timestamp;
 use windlass_aggregator::omitted_clusters;
-use windlass_aggregator::readiness::is_summary;
+use windlass_aggregator::reachable::mark_of;
+use windlass_aggregator::readiness::{Readiness, State, is_summary};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
@@ -15,12 +17,15 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::text;
 use windlass_api::{Condition, ObjectKey};
 use windlass_plan::placement::status::selected_before;
+use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
 use windlass_status::transitions::placement_deletion_held;
 
 use super::clock::Clocks;
 use crate::output::{Output, fleet_name};
 use crate::table::{self, cells, line, table};
+
+const UNREACHABLE: &str = "Unreachable";
 
 /// One line per placement.
 pub fn of_placements(placements: &[Placement], output: Output, now: Timestamp) -> String {
@@ -42,20 +47,21 @@ pub fn of_placements(placements: &[Placement], output: Output, now: Timestamp) -
 pub fn heading(output: Output) -> Vec<String> {
     let mut row = cells(["PLACEMENT", "INDEX", "AVAILABLE", "STATE", "REASON", "AGE"]);
     if output == Output::Wide {
-        row.extend(cells(["POLICY", "STRATEGY", "MESSAGE"]));
+        row.extend(cells(["POLICY", "STRATEGY"]));
     }
+    row.push("MESSAGE".to_owned());
     row
 }
 
 /// A placement in a list.
 pub fn list_row(placement: &Placement, output: Output, now: Timestamp) -> Vec<String> {
-    let shown = of_placement(placement);
+    let (state, shown) = headline(placement);
     let status = placement.status.as_ref();
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
         index(status.and_then(|status| status.observed_resource_index.as_deref())),
         &available(placement),
-        &state(shown).replace(placement.kind_text(), ""),
+        &state,
         reason(shown),
         &age(shown, now),
     ]);
@@ -70,8 +76,13 @@ pub fn list_row(placement: &Placement, output: Output, now: Timestamp) -> Vec<St
             "{:?}",
             rollout_type(placement.spec.strategy.as_ref())
         ));
-        row.extend(shown.map(|condition| line(&condition.message)));
     }
+    let shown = shown.filter(|condition| output == Output::Wide || condition.status != "True");
+    row.push(
+        shown
+            .map(|condition| line(&condition.message))
+            .unwrap_or_default(),
+    );
     row
 }
 
@@ -101,7 +112,7 @@ pub fn of_clusters(
     limit: Option<usize>,
     clocks: Option<&Clocks>,
 ) -> String {
-    let shown = of_placement(placement);
+    let (state, shown) = headline(placement);
     let observed = placement
         .status
         .as_ref()
@@ -114,7 +125,7 @@ pub fn of_clusters(
         ObjectKey::of(placement),
         index(observed),
         available(placement),
-        state(shown).replace(placement.kind_text(), ""),
+        state,
         reason(shown),
         age(shown, now),
         shown
@@ -134,8 +145,9 @@ pub fn of_clusters(
     }
     let limit = limit.filter(|limit| *limit < entries.len());
     entries.stable_sort_by_key(|entry| {
-        let is_done =
-            limit.is_some() && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
+        let is_done = limit.is_some()
+            && mark_of(entry).is_none()
+            && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
         (
             is_done,
             entry.cluster_name.is_none(),
@@ -179,13 +191,13 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
 
 fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks>) -> Vec<String> {
     let shown = cluster_summary_condition(entry);
-    let cluster = entry.cluster_name.as_deref();
+    let (cluster, silence) = (entry.cluster_name.as_deref(), mark_of(entry));
     let mut row = cells([
         cluster.unwrap_or("(none found)"),
         index(entry.observed_resource_index.as_deref()),
-        &state(shown),
-        reason(shown),
-        &age(shown, now),
+        &silence.map_or_else(|| state(shown), |_| UNREACHABLE.to_owned()),
+        reason(silence.or(shown)),
+        &age(silence.or(shown), now),
     ]);
     if let Some(clocks) = clocks {
         let running = cluster.and_then(|cluster| clocks.get(cluster));
@@ -215,7 +227,16 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
             text::agree(number, "has", "have")
         )
     });
-    let reported: Vec<String> = message.into_iter().chain(drifted).chain(left).collect();
+    let silence = silence.map(|silence| {
+        let since = silence.last_transition_time.0;
+        format!("unreachable since {since}; last report: {}", state(shown))
+    });
+    let reported: Vec<String> = silence
+        .into_iter()
+        .chain(message)
+        .chain(drifted)
+        .chain(left)
+        .collect();
     row.push(reported.join("; "));
     row
 }
@@ -224,6 +245,32 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
 pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
     let conditions = entry.conditions.as_deref().unwrap_or_default();
     summary_condition(conditions, once(SCHEDULED).chain(chain(Stage::as_str)))
+}
+
+/// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
+/// the hub's summary.
+pub fn headline(placement: &Placement) -> (String, Option<&Condition>) {
+    let Some((readiness, ready)) = unfinished(placement) else {
+        let shown = of_placement(placement);
+        return (state(shown).replace(placement.kind_text(), ""), shown);
+    };
+    let word = match readiness.state {
+        State::Reconciling if readiness.is_blocked() => "Blocked",
+        State::Reconciling if readiness.reason == READY_WHERE_REACHABLE => UNREACHABLE,
+        state => state.as_str(),
+    };
+    (word.to_owned(), Some(ready))
+}
+
+/// The condition Ready if it is False, unless it only repeats a problem of scheduling.
+pub fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
+    let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
+    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
+    let ready = find(conditions, State::Ready.as_str())?;
+    let counts =
+        placement.metadata.deletion_timestamp.is_none() && (is_scheduled || readiness.is_blocked());
+    counts.then_some((readiness, ready))
 }
 
 /// The condition that tells how a placement as a whole stands.
@@ -269,6 +316,7 @@ pub fn counts(placement: &Placement) -> (usize, usize) {
     let holds = |entry: &&&PerClusterPlacementStatus| {
         let mut conditions = entry.conditions.iter().flatten();
         conditions.any(|c| c.type_ == Stage::Available.as_str() && c.status == "True")
+            && mark_of(entry).is_none()
     };
     let omitted = placement.status.as_ref().map_or(0, omitted_clusters);
     let everywhere = Stage::Available.placement_type(Scope::of(placement));
@@ -388,8 +436,8 @@ pub(super) mod tests {
     fn placements() {
         let list = [rolling(), placement("new", &json!({}))];
         let expected = "\
-PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE
-web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m
+PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
+web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
 new         -       0/0         Pending                -                      -
 ";
         assert_eq!(of_placements(&list, Output::Table, now()), expected);

@@ -1,6 +1,7 @@
 //! The view model of a placement. `-o json` prints it, and the dashboard draws it.
 
 use serde::Serialize;
+use windlass_aggregator::reachable::mark_of;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
@@ -10,7 +11,7 @@ use windlass_api::text;
 use windlass_api::{Condition, Time};
 
 use super::clock::{Clocks, Ends, Running};
-use super::placement::{cluster_summary_condition, counts, entries, of_placement};
+use super::placement::{cluster_summary_condition, counts, entries, of_placement, unfinished};
 
 /// A placement.
 #[derive(Serialize)]
@@ -28,6 +29,9 @@ pub struct View<'a> {
     pub selected_clusters: usize,
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
+    /// The condition Ready while the rollout is unfinished: what blocks it, and how far it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<ConditionView<'a>>,
     pub clusters: Vec<Cluster<'a>>,
 }
 
@@ -38,6 +42,9 @@ pub struct Cluster<'a> {
     pub index: Option<&'a str>,
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
+    /// If present, the other fields are the cluster's last report.
+    #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
+    pub unreachable_since: Option<&'a Time>,
     /// Absent where clocks are not read.
     #[serde(flatten)]
     pub clock: Option<Clock<'a>>,
@@ -53,6 +60,7 @@ impl<'a> Cluster<'a> {
             cluster,
             index: entry.observed_resource_index.as_deref(),
             summary: cluster_summary_condition(entry).map(ConditionView::of),
+            unreachable_since: mark_of(entry).map(|mark| &mark.last_transition_time),
             clock: clocks.map(|clocks| Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))),
             entry,
         }
@@ -127,6 +135,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         available_clusters,
         selected_clusters,
         summary: of_placement(placement).map(ConditionView::of),
+        rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
         clusters: sorted
             .into_iter()
             .map(|entry| Cluster::of(entry, clocks))
@@ -134,9 +143,15 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
     }
 }
 
-/// Whether a placement's latest index is available, or reported on, on every cluster, and that is reported of
-/// the placement as it is now.
+/// Whether every cluster answers, and [`is_reported_complete`].
 pub fn is_complete(placement: &Placement) -> bool {
+    let mut entries = entries(placement).iter();
+    is_reported_complete(placement) && entries.all(|entry| mark_of(entry).is_none())
+}
+
+/// Whether the placement's index is available, or compared, on every cluster according to their last reports. The
+/// status must be about the current generation.
+pub fn is_reported_complete(placement: &Placement) -> bool {
     let Some(status) = &placement.status else {
         return false;
     };

@@ -15,6 +15,7 @@ use windlass_cluster::{Cache, clock};
 
 use super::placement::{
     cluster_summary_condition, counts, of_clusters, of_placement, reason, selected, state,
+    unfinished,
 };
 use super::{text, view};
 use crate::cli::Failure;
@@ -112,8 +113,11 @@ fn index(placement: &Placement) -> Option<String> {
     })
 }
 
-/// The first cluster on which something is wrong, else the first that is not done, else the placement.
+/// The hub's summary. Without one, the first cluster that fails or is not done, or else the placement's condition.
 fn first_problem(placement: &Placement) -> String {
+    if let Some((readiness, _)) = unfinished(placement) {
+        return line(&readiness.message);
+    }
     let mut open: Vec<&PerClusterPlacementStatus> = selected(placement)
         .into_iter()
         .filter(|entry| cluster_summary_condition(entry).is_none_or(|shown| shown.status != "True"))

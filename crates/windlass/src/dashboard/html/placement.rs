@@ -46,7 +46,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
                 div { h2 { "By version" } (version_bar(&overview.versions)) }
             }
             @if let Some(why) = &overview.waits_for {
-                p #waits { b { "Waiting: " } (long(why)) " " span.muted { (time(overview.summary.as_ref().map(|of| of.since.0))) } }
+                p #waits { (long(why)) " " span.muted { (time(overview.summary.as_ref().map(|of| of.since.0))) } }
             }
             @if let Some(on) = overview.blocker() {
                 div #blocker { (on.state.badge()) " " a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (details(on)) }

@@ -4,7 +4,7 @@ use maud::html;
 
 use super::Content;
 use super::parts::{
-    brief, filter, more, namespace_field, placement_link, state_bar, table, time, version_bar,
+    filter, long, more, namespace_field, placement_link, state_bar, table, time, version_bar,
 };
 use crate::dashboard::model::fleet::Line;
 use crate::dashboard::route::Route;
@@ -17,7 +17,7 @@ pub fn list(route: &Route, lines: &[Line]) -> Content {
                 td { (line.state) }
                 td { (state_bar(&line.states)) }
                 td { (version_bar(&line.versions)) }
-                td { (time(line.since)) @if let Some(why) = &line.waits_for { small { (brief(why)) } } }
+                td { (time(line.since)) @if let Some(why) = &line.waits_for { small { (long(why)) } } }
             }
         }
     };

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_aggregator::omitted_clusters;
+use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, ManifestReason, SCHEDULED, Stage};
@@ -16,7 +18,7 @@ use windlass_api::placement::{
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text;
 use windlass_api::{Condition, ObjectKey, names};
-use windlass_status::conditions::{find, is_true};
+use windlass_status::conditions::find;
 use windlass_status::defaults::rollout_type;
 use windlass_status::freshness::lag;
 use windlass_status::processing::reachable_since;
@@ -223,7 +225,7 @@ impl Placed {
         bindings: &[Arc<Binding>],
         runs: &[Arc<UpdateRun>],
     ) -> Self {
-        let (name, is_complete) = (placement.name_any(), view::is_complete(&placement));
+        let (name, is_complete) = (placement.name_any(), view::is_reported_complete(&placement));
         let is_deleting = placement.metadata.deletion_timestamp.is_some();
         let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
             is_deleting
@@ -281,7 +283,10 @@ impl Placed {
         let placement = &*self.placement;
         let clusters = self.clusters(surroundings);
         let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        let unlisted = match (view::is_complete(placement), placement.status.as_ref()) {
+        let unlisted = match (
+            view::is_reported_complete(placement),
+            placement.status.as_ref(),
+        ) {
             (true, Some(status)) => {
                 let version = number(status.observed_resource_index.as_deref());
                 (available(version, self.target), version)
@@ -332,30 +337,18 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
     }
     let none = Default::default();
     let status = placement.status.as_ref().unwrap_or(&none);
-    let conditions = status.conditions.as_deref().unwrap_or_default();
-    let ready = find(conditions, readiness::State::Ready.as_str());
     // The hub also knows versions that no cluster has yet. With --status-form=kubefleet, it writes no verdict.
-    let (state, message) =
-        match ready.filter(|ready| ready.observed_generation >= placement.metadata.generation) {
-            Some(ready) => {
-                let state = readiness::State::ALL
-                    .into_iter()
-                    .find(|state| is_true(conditions, state.as_str()));
-                (
-                    state.unwrap_or(readiness::State::Reconciling),
-                    ready.message.clone(),
-                )
-            }
-            None => {
-                let readiness = Readiness::of(placement, status);
-                (readiness.state, readiness.message)
-            }
-        };
-    match state {
-        readiness::State::Ready => (Badge(Tone::Good, "Ready"), None),
-        readiness::State::Reconciling => (Badge(Tone::Busy, "Reconciling"), Some(message)),
-        readiness::State::Stalled => (Badge(Tone::Bad, "Stalled"), Some(message)),
-    }
+    let found = Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
+    let badge = match found.state {
+        readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
+        readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
+        readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),
+        readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {
+            State::Unreachable.badge()
+        }
+        readiness::State::Reconciling => Badge(Tone::Busy, "Reconciling"),
+    };
+    (badge, Some(found.message))
 }
 
 /// The entries in the status. During a deletion, they are from before it, and don't count.
@@ -402,6 +395,8 @@ fn on_cluster<'a>(
 ) -> Option<OnCluster<'a>> {
     let name = entry.cluster_name.as_deref()?;
     let silence = surroundings.unreachable.get(name).map(String::as_str);
+    // A tenant can't read the MemberClusters.
+    let silence = silence.or_else(|| Some(&mark_of(entry)?.message));
     let mut version = number(entry.observed_resource_index.as_deref());
     let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
     let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));

@@ -1,0 +1,61 @@
+//! Marks the entries of clusters that don't answer. Their other conditions are their last report.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use windlass_api::conditions::Status;
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::{Condition, Time};
+use windlass_status::conditions::{find, status};
+
+/// Condition type in a cluster's entry. It exists only while it is False.
+const REACHABLE: &str = "Reachable";
+
+/// Since when each cluster has been unreachable, by name.
+pub type Unreachable<'a> = BTreeMap<&'a str, Timestamp>;
+
+/// When a cluster's condition Healthy became False. The stored status decides, not the hub's connections, so that a
+/// restart changes no status.
+#[must_use]
+pub fn unreachable_since(cluster: &MemberCluster) -> Option<Timestamp> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    let healthy = find(conditions, "Healthy")?;
+    (status(healthy) == Status::False).then_some(healthy.last_transition_time.0)
+}
+
+/// The clusters that are unreachable.
+#[must_use]
+pub fn unreachable(clusters: &[Arc<MemberCluster>]) -> Unreachable<'_> {
+    let clusters = clusters.iter();
+    let found = clusters.filter_map(|cluster| {
+        Some((
+            cluster.metadata.name.as_deref()?,
+            unreachable_since(cluster)?,
+        ))
+    });
+    found.collect()
+}
+
+/// Marks an entry if its cluster is unreachable.
+pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>, generation: i64) {
+    let name = entry.cluster_name.as_deref().unwrap_or_default();
+    let Some(since) = unreachable.get(name).filter(|_| mark_of(entry).is_none()) else {
+        return;
+    };
+    entry.conditions.get_or_insert_default().push(Condition {
+        type_: REACHABLE.to_owned(),
+        status: Status::False.as_str().to_owned(),
+        reason: "ClusterUnreachable".to_owned(),
+        message: format!("The cluster has been unreachable since {since}"),
+        observed_generation: Some(generation),
+        last_transition_time: Time(*since),
+    });
+}
+
+/// The condition that says that an entry's cluster is unreachable.
+#[must_use]
+pub fn mark_of(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
+    find(entry.conditions.as_deref()?, REACHABLE)
+}

@@ -1,0 +1,295 @@
+//! The summary of a rollout: what blocks it, where, and how far it is. Conditions, events, metrics, update runs and
+//! commands all show this one text:
+//!
+//! ```text
+//! Blocked on member-2: Deployment web/app can't pull image "example/web:3" (ImagePullBackOff). 1 of 5 clusters
+//! updated, 3 waiting.
+//! ```
+
+mod progress;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write};
+
+use jiff::Timestamp;
+use windlass_api::cause::Cause;
+use windlass_api::collections::StableSort;
+use windlass_api::text;
+
+pub use self::progress::{Progress, Report};
+use crate::view::Mode;
+
+/// The reason of `Ready` while the rollout continues and nothing blocks it.
+pub const PROGRESSING: &str = "Progressing";
+/// The reason of `Ready` if only unreachable clusters keep it from being True.
+pub const READY_WHERE_REACHABLE: &str = "ReadyWhereReachable";
+
+/// How many problems a summary explains, and how many clusters it names for each.
+const SHOWN: usize = 3;
+/// Bytes for all explanations together, so that a summary fits into an event.
+const ROOM: usize = 660;
+
+/// The state of a rollout on all selected clusters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Summary {
+    mode: Mode,
+    counts: Counts,
+    /// The largest group first.
+    failing: Vec<Group>,
+    /// The clusters that have the latest version and don't have it available yet.
+    updating: Option<Group>,
+    unreachable: Option<Group>,
+    /// An unreachable cluster lacks the latest version.
+    misses_version: bool,
+    has_timed_out: bool,
+}
+
+/// How many selected clusters are in each state. Each is counted once.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Counts {
+    /// All of them.
+    pub total: usize,
+    /// The latest version is available, or its differences are reported.
+    pub updated: usize,
+    /// They report a problem.
+    pub failing: usize,
+    /// Their version is not available yet.
+    pub updating: usize,
+    /// The rollout has not reached them.
+    pub waiting: usize,
+    /// They don't answer, whatever they reported last.
+    pub unreachable: usize,
+}
+
+/// Clusters with the same problem.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Group {
+    cause: Option<Cause>,
+    /// The first names, in natural order.
+    names: Vec<String>,
+    size: usize,
+    /// What the first cluster reports.
+    text: String,
+    /// Other clusters report other details.
+    varies: bool,
+}
+
+/// Summarizes the selected clusters, in any order.
+#[must_use]
+pub fn summarize<'a>(
+    mode: Mode,
+    clusters: impl IntoIterator<Item = (&'a str, Progress)>,
+) -> Summary {
+    let mut counts = Counts::default();
+    let (mut failing, mut updating, mut unreachable) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut misses_version, mut has_timed_out) = (false, false);
+    for (name, progress) in clusters {
+        counts.total += 1;
+        match progress {
+            Progress::Updated => counts.updated += 1,
+            Progress::Waiting => counts.waiting += 1,
+            Progress::Updating(text) => updating.push((name, text)),
+            Progress::Failing {
+                cause,
+                text,
+                is_final,
+            } => {
+                has_timed_out |= is_final;
+                failing.push((cause, name, text));
+            }
+            Progress::Unreachable { since, is_updated } => {
+                misses_version |= !is_updated;
+                unreachable.push((name, since));
+            }
+        }
+    }
+    (counts.failing, counts.updating) = (failing.len(), updating.len());
+    counts.unreachable = unreachable.len();
+    Summary {
+        mode,
+        counts,
+        failing: by_cause(failing),
+        updating: Group::of(None, updating),
+        unreachable: silent(&unreachable),
+        misses_version,
+        has_timed_out,
+    }
+}
+
+/// One group per problem. If there are too many for a summary, one per cause.
+fn by_cause(failing: Vec<(Cause, &str, String)>) -> Vec<Group> {
+    let mut problems: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (cause, name, text) in failing {
+        let problem = (cause, text.replace(&format!("cluster {name}"), ""));
+        problems.entry(problem).or_default().push((name, text));
+    }
+    let is_detailed = problems.len() <= SHOWN;
+    let mut merged: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for ((cause, detail), clusters) in problems {
+        let key = (cause, is_detailed.then_some(detail));
+        merged.entry(key).or_default().extend(clusters);
+    }
+    let group = |((cause, _), clusters)| Group::of(Some(cause), clusters);
+    let mut groups: Vec<Group> = merged.into_iter().filter_map(group).collect();
+    groups.stable_sort_by(|a, b| {
+        let by_name = || text::natural_order(&a.names[0], &b.names[0]);
+        b.size.cmp(&a.size).then_with(by_name)
+    });
+    groups
+}
+
+fn silent(clusters: &[(&str, Timestamp)]) -> Option<Group> {
+    let first = clusters.iter().map(|(_, since)| *since).min()?;
+    let later = match clusters.iter().all(|(_, since)| *since == first) {
+        true => "",
+        false => " or later",
+    };
+    let text = format!("unreachable since {first}{later}");
+    let clusters = clusters.iter().map(|(name, _)| (*name, text.clone()));
+    Group::of(Some(Cause::Unreachable), clusters.collect())
+}
+
+impl Group {
+    fn of(cause: Option<Cause>, mut clusters: Vec<(&str, String)>) -> Option<Self> {
+        clusters.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
+        let (_, first) = clusters.first()?;
+        let named = clusters.iter().take(SHOWN);
+        Some(Self {
+            cause,
+            names: named.map(|(name, _)| (*name).to_owned()).collect(),
+            size: clusters.len(),
+            text: first.clone(),
+            varies: clusters.iter().any(|(_, text)| text != first),
+        })
+    }
+
+    /// "member-2", "a, b and c", "37 clusters" or "2 clusters, such as a".
+    fn place(&self) -> String {
+        let count = text::count(self.size, "cluster");
+        match self.names.as_slice() {
+            [first, ..] if self.varies => format!("{count}, such as {first}"),
+            [only] => only.clone(),
+            [first @ .., last] if self.size <= SHOWN => format!("{} and {last}", first.join(", ")),
+            _ => count,
+        }
+    }
+
+    /// "on member-2: TEXT", with at most so many bytes of the text.
+    fn explain(&self, bytes: usize) -> String {
+        let mut text = self.text.trim_end_matches('.').to_owned();
+        text::fit_middle(&mut text, bytes);
+        match text.is_empty() {
+            true => format!("on {}", self.place()),
+            false => format!("on {}: {text}", self.place()),
+        }
+    }
+}
+
+impl Summary {
+    /// How many clusters are in each state.
+    #[must_use]
+    pub const fn counts(&self) -> Counts {
+        self.counts
+    }
+
+    /// Whether every cluster that answers is updated.
+    #[must_use]
+    pub const fn is_done_where_reachable(&self) -> bool {
+        self.counts.updated + self.counts.unreachable == self.counts.total
+    }
+
+    /// Whether a cluster has exceeded the timeout with the latest version.
+    #[must_use]
+    pub const fn has_timed_out(&self) -> bool {
+        self.has_timed_out
+    }
+
+    /// How many clusters have each problem, including those that are unreachable.
+    #[must_use]
+    pub fn causes(&self) -> BTreeMap<Cause, usize> {
+        let mut causes = BTreeMap::new();
+        for group in self.failing.iter().chain(&self.unreachable) {
+            if let Some(cause) = group.cause {
+                *causes.entry(cause).or_default() += group.size;
+            }
+        }
+        causes
+    }
+
+    /// The causes that block the rollout, in the order in which [`Self::blocked`] explains them.
+    pub fn blocking(&self) -> impl Iterator<Item = Cause> {
+        self.blockers().filter_map(|group| group.cause)
+    }
+
+    /// "Blocked on member-2: …."; none if nothing blocks the rollout.
+    #[must_use]
+    pub fn blocked(&self) -> Option<String> {
+        let groups: Vec<&Group> = self.blockers().collect();
+        let (shown, rest) = groups.split_at(groups.len().min(SHOWN));
+        let bytes = ROOM.checked_div(shown.len())?;
+        let mut parts: Vec<String> = shown.iter().map(|group| group.explain(bytes)).collect();
+        if !rest.is_empty() {
+            let more: usize = rest.iter().map(|group| group.size).sum();
+            let causes = rest.iter().filter_map(|group| group.cause);
+            let causes: Vec<&str> = causes.map(Cause::as_str).collect();
+            let more = text::count(more, "more cluster");
+            parts.push(format!("on {more}: {}", causes.join(", ")));
+        }
+        Some(format!("Blocked {}.", parts.join("; ")))
+    }
+
+    fn blockers(&self) -> impl Iterator<Item = &Group> {
+        let unreachable = self.unreachable.as_ref().filter(|_| self.silence_blocks());
+        self.failing.iter().chain(unreachable)
+    }
+
+    /// An unreachable cluster counts as unavailable, so it also takes room from the clusters that wait.
+    const fn silence_blocks(&self) -> bool {
+        self.misses_version || self.counts.waiting > 0 && self.counts.updating == 0
+    }
+
+    fn write_counts(&self, out: &mut impl Write) -> fmt::Result {
+        let counts = self.counts;
+        let done = match self.mode {
+            Mode::Apply => "updated",
+            Mode::ReportDiff => "compared",
+        };
+        let total = text::count(counts.total, "cluster");
+        write!(out, "{} of {total} {done}", counts.updated)?;
+        for (number, least, state) in [
+            // A single failing cluster has just been named.
+            (counts.failing, 2, "failing"),
+            (counts.updating, 1, "in progress"),
+            (counts.waiting, 1, "waiting"),
+            (counts.unreachable, 1, "unreachable"),
+        ] {
+            if number >= least {
+                write!(out, ", {number} {state}")?;
+            }
+        }
+        out.write_char('.')
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(blocked) = self.blocked() {
+            write!(out, "{blocked} ")?;
+        }
+        if let Some(group) = self.updating.as_ref().filter(|_| self.failing.is_empty()) {
+            write!(out, "In progress {}. ", group.explain(ROOM))?;
+        }
+        if let Some(group) = self.unreachable.as_ref().filter(|_| !self.silence_blocks()) {
+            let verb = if group.size == 1 { "has" } else { "have" };
+            write!(out, "{} {verb} been {}. ", group.place(), group.text)?;
+        }
+        self.write_counts(out)?;
+        if self.has_timed_out {
+            out.write_str(" The rollout has timed out.")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,170 @@
+//! The state of a rollout on one cluster, from its binding. The first matching row applies:
+//!
+//! | situation | state |
+//! |---|---|
+//! | the cluster does not answer | Unreachable |
+//! | the binding has no version yet | Waiting |
+//! | it reports a failure for its version, even if that is not the latest | Failing |
+//! | it lacks the latest version | Waiting |
+//! | its version is available, or the differences are reported | Updated |
+//! | otherwise | Updating |
+
+use jiff::Timestamp;
+use windlass_api::Condition;
+use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::conditions::{ManifestReason, Stage, Status};
+use windlass_api::placement::FailedResourcePlacement;
+use windlass_api::scoped::Binding;
+use windlass_status::Digest;
+use windlass_status::conditions::{find, status};
+use windlass_status::freshness::{self, Freshness};
+use windlass_status::processing::is_timeout;
+use windlass_status::ready::is_failure;
+
+use crate::view::Mode;
+
+/// The state of a rollout on one cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Progress {
+    /// The latest version is available, or its differences are reported.
+    Updated,
+    /// The latest version is on its way. The text says what is missing, if that is known.
+    Updating(String),
+    /// The rollout has not reached the cluster.
+    Waiting,
+    /// The cluster reports a problem.
+    Failing {
+        /// The kind of problem.
+        cause: Cause,
+        /// The problem, for people.
+        text: String,
+        /// The latest version has timed out.
+        is_final: bool,
+    },
+    /// The cluster does not answer.
+    Unreachable {
+        /// When the hub noticed it.
+        since: Timestamp,
+        /// Whether the cluster was updated according to its last report.
+        is_updated: bool,
+    },
+}
+
+/// What a binding reports about its current spec.
+#[derive(Clone, Copy)]
+pub struct Report<'a> {
+    binding: &'a Binding,
+    fresh: Freshness,
+}
+
+impl<'a> Report<'a> {
+    /// `desired` is the digest of what the spec asks for; none if that is unknown.
+    #[must_use]
+    pub fn of(binding: &'a Binding, desired: Option<Digest>) -> Self {
+        let fresh = Freshness::of(binding, desired);
+        Self { binding, fresh }
+    }
+
+    /// Applies the table above. `is_latest` says whether the spec asks for the latest version.
+    #[must_use]
+    pub fn progress(self, is_latest: bool, unreachable_since: Option<Timestamp>) -> Progress {
+        let reported = self.reported(is_latest);
+        match unreachable_since {
+            None => reported,
+            Some(since) => Progress::Unreachable {
+                since,
+                is_updated: reported == Progress::Updated,
+            },
+        }
+    }
+
+    fn reported(self, is_latest: bool) -> Progress {
+        let spec = &self.binding.spec;
+        if spec.resource_snapshot_name.is_empty() {
+            return Progress::Waiting;
+        }
+        let chain = Mode::of(spec.apply_strategy.as_ref()).chain().iter();
+        let open = chain
+            .map(|stage| {
+                (
+                    *stage,
+                    freshness::condition(self.binding, self.fresh, *stage),
+                )
+            })
+            .find(|(_, found)| found.is_none_or(|found| status(found) != Status::True));
+        let unmet = open.and_then(|(stage, found)| Some((stage, found?)));
+        let unmet = unmet.filter(|(_, found)| status(found) == Status::False);
+        if let Some((stage, found)) = unmet
+            && let Some((cause, text)) = self.problem(stage, found)
+        {
+            let is_final = is_latest && is_timeout(found);
+            return Progress::Failing {
+                cause,
+                text,
+                is_final,
+            };
+        }
+        match (is_latest, open, unmet) {
+            (false, ..) => Progress::Waiting,
+            (true, None, _) => Progress::Updated,
+            (true, Some(_), None) => Progress::Updating(String::new()),
+            (true, Some(_), Some((stage, found))) => Progress::Updating(self.detail(stage, found)),
+        }
+    }
+
+    /// Why a condition is False; none if it only needs time.
+    fn problem(self, stage: Stage, condition: &Condition) -> Option<(Cause, String)> {
+        if let Some(workload) = self.workload().filter(|_| stage == Stage::Available) {
+            let cause = Cause::parse(&workload.reason).unwrap_or(Cause::ObjectFailed);
+            return Some((cause, workload.message.clone()));
+        }
+        let failed = self.objects(stage).find(|object| !needs_time(object));
+        if failed.is_none() && !is_failure(stage, condition) {
+            return None;
+        }
+        let cause = match stage {
+            _ if failed.is_none() && is_timeout(condition) => Cause::Timeout,
+            Stage::Overridden => Cause::OverrideFailed,
+            Stage::RolloutStarted | Stage::WorkSynchronized => Cause::SyncFailed,
+            Stage::Applied => Cause::ApplyFailed,
+            Stage::Available => Cause::ObjectFailed,
+            Stage::DiffReported => Cause::DiffFailed,
+        };
+        let text = failed.map_or_else(|| self.detail(stage, condition), describe);
+        Some((cause, text))
+    }
+
+    fn workload(self) -> Option<&'a Condition> {
+        let conditions = self.binding.status.as_ref()?.conditions.as_deref()?;
+        find(conditions, WORKLOAD_FAILING)
+            .filter(|found| self.fresh.covers(found) && status(found) == Status::True)
+    }
+
+    /// The objects that keep a condition from being True.
+    fn objects(self, stage: Stage) -> impl Iterator<Item = &'a FailedResourcePlacement> {
+        let lists = self.binding.status.iter();
+        let objects = lists.flat_map(|status| status.failed_placements.iter().flatten());
+        objects.filter(move |object| object.condition.type_ == stage.as_str())
+    }
+
+    fn detail(self, stage: Stage, condition: &Condition) -> String {
+        let first = self.objects(stage).next();
+        first.map_or_else(|| condition.message.clone(), describe)
+    }
+}
+
+fn needs_time(object: &FailedResourcePlacement) -> bool {
+    matches!(
+        ManifestReason::parse(&object.condition.reason),
+        Some(ManifestReason::ManifestNotAvailableYet | ManifestReason::PreparingToProcess)
+    )
+}
+
+fn describe(object: &FailedResourcePlacement) -> String {
+    let (id, message) = (&object.identifier, &object.condition.message);
+    match id.namespace.as_deref() {
+        None | Some("") => format!("{} {}: {message}", id.kind, id.name),
+        Some(namespace) => format!("{} {namespace}/{}: {message}", id.kind, id.name),
+    }
+}

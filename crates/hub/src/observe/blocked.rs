@@ -1,0 +1,102 @@
+//! The metric and the event about what blocks rollouts. Both come from the summary in a placement's status.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use prometheus::{IntGaugeVec, Opts, Registry};
+use windlass_aggregator::summary::Summary;
+use windlass_api::ObjectKey;
+use windlass_api::cause::Cause;
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Placement;
+use windlass_status::digest::Digest;
+use windlass_status::transitions::Transition;
+
+/// What was last reported about one placement.
+#[derive(Default)]
+struct Reported {
+    causes: BTreeMap<Cause, usize>,
+    /// The causes that have had an event.
+    announced: BTreeSet<Cause>,
+}
+
+/// Clones share everything. Only the leader reconciles, so a standby has no series.
+#[derive(Clone)]
+pub struct Blocked {
+    clusters: IntGaugeVec,
+    reported: Arc<Mutex<HashMap<ObjectKey, Reported>>>,
+}
+
+impl Blocked {
+    pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
+        let options = Opts::new(
+            "windlass_placement_blocked_clusters",
+            "Clusters that keep a placement from being ready, by cause.",
+        );
+        let clusters = IntGaugeVec::new(options, &["placement", "cause"])?;
+        registry.register(Box::new(clusters.clone()))?;
+        Ok(Self {
+            clusters,
+            reported: Arc::default(),
+        })
+    }
+
+    /// Updates the metric. Returns an event if the rollout is blocked by a new cause.
+    pub fn record(
+        &self,
+        old: &Placement,
+        new: &PlacementStatus,
+        summary: &Summary,
+    ) -> Option<Transition> {
+        let now = Reported {
+            causes: summary.causes(),
+            announced: summary.blocking().collect(),
+        };
+        let before = self.replace(&ObjectKey::of(old), Some(now));
+        // A hub that has just started finds what an earlier one has announced.
+        if before.is_none() && old.status.as_ref() == Some(new) {
+            return None;
+        }
+        let announced = before.unwrap_or_default().announced;
+        summary
+            .blocking()
+            .find(|cause| !announced.contains(cause))?;
+        let note = summary.to_string();
+        Some(Transition {
+            is_warning: true,
+            reason: "RolloutBlocked".to_owned(),
+            action: "RollOut",
+            // Another problem is not a repetition of the last event.
+            index: Digest::of_bytes(summary.blocked()?.as_bytes()).to_string(),
+            note,
+            cluster: None,
+        })
+    }
+
+    /// Deletes the series of a placement.
+    pub fn forget(&self, placement: &ObjectKey) {
+        self.replace(placement, None);
+    }
+
+    fn replace(&self, key: &ObjectKey, now: Option<Reported>) -> Option<Reported> {
+        let name = key.to_string();
+        let mut reported = self.reported.lock();
+        let before = reported.remove(key);
+        let lasts = |cause| {
+            now.as_ref()
+                .is_some_and(|now| now.causes.contains_key(cause))
+        };
+        for cause in before.iter().flat_map(|before| before.causes.keys()) {
+            if !lasts(cause) {
+                drop(self.clusters.remove_label_values(&[&name, cause.as_str()]));
+            }
+        }
+        for (cause, clusters) in now.iter().flat_map(|now| &now.causes) {
+            let gauge = self.clusters.with_label_values(&[&name, cause.as_str()]);
+            gauge.set(i64::try_from(*clusters).unwrap_or(i64::MAX));
+        }
+        reported.extend(now.map(|now| (key.clone(), now)));
+        before
+    }
+}

@@ -1,0 +1,103 @@
+//! `--max-unreachable`: how many unreachable clusters `windlass wait` accepts.
+
+use std::str::FromStr;
+
+use windlass_aggregator::omitted_clusters;
+use windlass_aggregator::reachable::mark_of;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::placement::PlacementStatus;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tolerance {
+    Clusters(usize),
+    Percent(usize),
+}
+
+impl FromStr for Tolerance {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parsed = match text.strip_suffix('%') {
+            Some(number) => number.parse().ok().filter(|n| *n <= 100).map(Self::Percent),
+            None => text.parse().ok().map(Self::Clusters),
+        };
+        parsed.ok_or("use a number of clusters, or a whole percentage from 0% to 100%")
+    }
+}
+
+impl Tolerance {
+    pub const fn is_zero(self) -> bool {
+        matches!(self, Self::Clusters(0) | Self::Percent(0))
+    }
+
+    /// Ready, if only unreachable clusters are left and there are few enough of them.
+    pub fn apply(self, found: Readiness, (unreachable, total): (usize, usize)) -> Readiness {
+        if found.reason != READY_WHERE_REACHABLE {
+            return found;
+        }
+        let allowed = match self {
+            Self::Clusters(number) => number,
+            Self::Percent(percent) => total * percent / 100,
+        };
+        if unreachable <= allowed {
+            return Readiness::new(State::Ready, &found.reason, &found.message);
+        }
+        let advice = format!("To accept that, use --max-unreachable {unreachable}.");
+        Readiness::new(
+            found.state,
+            &found.reason,
+            &format!("{} {advice}", found.message),
+        )
+    }
+}
+
+/// How many selected clusters are unreachable, and how many there are, if all reachable ones are done. A status omits
+/// unreachable clusters only after those that are done. So if it lists none that is done, all omitted ones count.
+pub fn count(status: &PlacementStatus) -> (usize, usize) {
+    let entries = status.placement_statuses.iter().flatten();
+    let listed = entries.filter(|entry| entry.cluster_name.is_some());
+    let marked = listed.clone().filter_map(mark_of).count();
+    let (listed, omitted) = (listed.count(), omitted_clusters(status));
+    // One small entry can fill the space that a larger one has left.
+    let unknown = if listed - marked <= 1 { omitted } else { 0 };
+    (marked + unknown, listed + omitted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreachable_clusters_count_only_within_the_limit() {
+        for (limit, unreachable, total, is_ready) in [
+            ("0", 1, 1, false),
+            ("1", 1, 1, true),
+            ("1", 2, 100, false),
+            ("0%", 1, 5000, false),
+            ("99%", 1, 1, false),
+            ("100%", 1, 1, true),
+            ("10%", 1, 10, true),
+            ("10%", 2, 19, false),
+        ] {
+            let tolerance: Tolerance = limit.parse().unwrap();
+            let state = |reason| {
+                let found = Readiness::new(State::Reconciling, reason, "");
+                tolerance.apply(found, (unreachable, total)).state
+            };
+            assert_eq!(
+                state(READY_WHERE_REACHABLE) == State::Ready,
+                is_ready,
+                "{limit} {total}"
+            );
+            assert_eq!(state("Unreachable"), State::Reconciling);
+        }
+    }
+
+    #[test]
+    fn invalid_limits_are_refused() {
+        for text in ["", "%", "-1", "1.5", "101%", "ten", "5 %"] {
+            assert!(text.parse::<Tolerance>().is_err(), "{text}");
+        }
+    }
+}
