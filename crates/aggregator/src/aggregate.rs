@@ -20,7 +20,8 @@ use crate::budget::{self, Class, Ranked};
 use crate::cluster::{self, Cluster, Target};
 use crate::reachable::{self, Unreachable};
 use crate::rollup::{self, Rollup};
-use crate::view::{AggregateView, Scheduling, unfilled_slots};
+use crate::summary::Report;
+use crate::view::{AggregateView, Scheduling, StatusForm, unfilled_slots};
 
 /// Bytes reserved for the note about omissions in the Scheduled message, and for field names.
 const RESERVE: usize = 512;
@@ -204,6 +205,7 @@ fn decided(
         .map(|decision| {
             let old = previous.named.get(decision.cluster_name.as_str()).copied();
             let mut cluster = cluster::selected(view, decision, old, now);
+            add_cause(view, &mut cluster);
             reachable::mark(&mut cluster.entry, unreachable, view.generation);
             cluster
         })
@@ -244,6 +246,27 @@ fn decided(
     out.fill_entries(view, clusters, slots);
     out.mention_omissions();
     out
+}
+
+/// Copies the condition that says why a workload is not available.
+fn add_cause(view: &AggregateView<'_>, cluster: &mut Cluster<'_>) {
+    if view.status_form == StatusForm::KubeFleet
+        || cluster.status(Stage::Available) != Some(Status::False)
+    {
+        return;
+    }
+    let binding = view.bindings.get(cluster.name);
+    let cause =
+        binding.and_then(|found| Report::of(found.binding, found.desired_digest).workload());
+    let cause = cause.map(|cause| Condition {
+        observed_generation: Some(view.generation),
+        ..cause.clone()
+    });
+    cluster
+        .entry
+        .conditions
+        .get_or_insert_default()
+        .extend(cause);
 }
 
 /// Entries of the slots that found no cluster. They have no identity, so the n-th entry continues the previous n-th

@@ -16,13 +16,13 @@ const REACHABLE: &str = "Reachable";
 /// Since when each cluster has been unreachable, by name.
 pub type Unreachable<'a> = BTreeMap<&'a str, Timestamp>;
 
-/// When a cluster's condition Healthy became False. The stored status decides, not the hub's connections, so that a
-/// restart changes no status.
+/// When a cluster's condition Healthy stopped being True. The stored status decides, not the hub's connections, so
+/// that a restart changes no status.
 #[must_use]
 pub fn unreachable_since(cluster: &MemberCluster) -> Option<Timestamp> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
     let healthy = find(conditions, "Healthy")?;
-    (status(healthy) == Status::False).then_some(healthy.last_transition_time.0)
+    (status(healthy) != Status::True).then_some(healthy.last_transition_time.0)
 }
 
 /// The clusters that are unreachable.
@@ -44,11 +44,12 @@ pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>
     let Some(since) = unreachable.get(name).filter(|_| mark_of(entry).is_none()) else {
         return;
     };
+    let message = format!("Cluster {name} has been unreachable since {since}");
     entry.conditions.get_or_insert_default().push(Condition {
         type_: REACHABLE.to_owned(),
         status: Status::False.as_str().to_owned(),
         reason: "ClusterUnreachable".to_owned(),
-        message: format!("The cluster has been unreachable since {since}"),
+        message,
         observed_generation: Some(generation),
         last_transition_time: Time(*since),
     });

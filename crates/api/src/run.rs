@@ -75,7 +75,7 @@ pub const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+
     printcolumn(
         name = "Status",
         type_ = "string",
-        json_path = r#".status.conditions[?(@.type=="Progressing")].message"#
+        json_path = ".status.conditions[-1:].message"
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -80,10 +80,18 @@ fn columns(at: &At<'_>) -> Vec<Column> {
     std::iter::once(name).chain(given).collect()
 }
 
+/// `[-1:]` is the last item of a list.
+fn first_match<'a>(path: &str, object: &'a Value) -> Option<&'a Value> {
+    match path.split_once("[-1:]") {
+        Some((list, rest)) => first_match(rest, first_match(list, object)?.as_array()?.last()?),
+        None => jsonpath::find(&jsonpath::steps(path)?, object)
+            .first()
+            .copied(),
+    }
+}
+
 fn custom(path: &str, type_: &str, object: &Value) -> Value {
-    let Some(found) =
-        jsonpath::steps(path).and_then(|steps| jsonpath::find(&steps, object).first().copied())
-    else {
+    let Some(found) = first_match(path, object) else {
         return Value::Null;
     };
     match (type_, found) {

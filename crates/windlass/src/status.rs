@@ -8,6 +8,7 @@ pub mod component;
 mod idle;
 mod missing;
 pub mod placement;
+mod silence;
 mod target;
 pub mod view;
 mod watch;
@@ -121,7 +122,8 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
 }
 
 async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
-    let list = list(client, &args.namespace).await?;
+    let mut list = list(client, &args.namespace).await?;
+    silence::mark(client, &mut list).await;
     let mut text = of_placements(&list, args.output, now());
     if args.output.is_text() {
         let among = match args.namespace.as_str() {
@@ -240,7 +242,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         .await
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the placement", &error))?;
-    let placement = placement.ok_or_else(|| {
+    let mut placement = placement.ok_or_else(|| {
         format!(
             "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
             text(key)
@@ -253,6 +255,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         }
         return watch::follow(api, key, args.output, args.timeout).await;
     }
+    silence::mark(client, std::slice::from_mut(&mut placement)).await;
     let (clocks, unknown) = match clock::read(client, &placement).await {
         Ok(clocks) => (Some(clocks), String::new()),
         // Who may read placements alone sees what they say.

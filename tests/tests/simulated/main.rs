@@ -26,6 +26,7 @@ mod replicas;
 mod restore;
 mod rollout;
 mod runs;
+mod stuck;
 mod tenants;
 
 fn main() -> std::process::ExitCode {
@@ -49,6 +50,7 @@ fn main() -> std::process::ExitCode {
         restore::tests(),
         rollout::tests(),
         runs::tests(),
+        stuck::tests(),
         tenants::tests(),
     ])
 }

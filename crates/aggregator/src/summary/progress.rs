@@ -135,7 +135,8 @@ impl<'a> Report<'a> {
         Some((cause, text))
     }
 
-    fn workload(self) -> Option<&'a Condition> {
+    /// The condition that says why a workload is not available.
+    pub(crate) fn workload(self) -> Option<&'a Condition> {
         let conditions = self.binding.status.as_ref()?.conditions.as_deref()?;
         find(conditions, WORKLOAD_FAILING)
             .filter(|found| self.fresh.covers(found) && status(found) == Status::True)

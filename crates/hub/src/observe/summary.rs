@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use windlass_api::binding::BindingState;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::{find, is_true, status};
 use windlass_status::transitions::failing;
 
 /// The state of one placement on one cluster.
@@ -73,6 +74,7 @@ impl Summary {
             stages: stages.iter().map(stage_state).collect(),
             failing: failing(conditions, objects.unwrap_or_default())
                 .map(|(stage, _)| stage)
+                .or_else(|| is_true(conditions, WORKLOAD_FAILING).then_some(Stage::Available))
                 .filter(|_| is_present),
             is_behind: !wanted.is_empty() && !is_present,
         })

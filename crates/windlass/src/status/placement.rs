@@ -252,6 +252,15 @@ pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&C
 pub fn headline(placement: &Placement) -> (String, Option<&Condition>) {
     let Some((readiness, ready)) = unfinished(placement) else {
         let shown = of_placement(placement);
+        let is_done = shown.is_some_and(|shown| shown.status == "True")
+            && placement.metadata.deletion_timestamp.is_none();
+        if let Some(silence) = entries(placement)
+            .iter()
+            .find_map(mark_of)
+            .filter(|_| is_done)
+        {
+            return (UNREACHABLE.to_owned(), Some(silence));
+        }
         return (state(shown).replace(placement.kind_text(), ""), shown);
     };
     let word = match readiness.state {

@@ -149,7 +149,7 @@ pub fn a_canary_that_times_out_stalls_its_placement(fleet: &Fleet) {
     });
     let start = "sed s/web-1/web-3/ $REPO/docs/examples/run.yaml | kubectl create -f - && windlass run start web-3";
     expect(fleet, start, 0, "created");
-    expect(fleet, WAIT, 4, "is stalled: Cluster member-1");
+    expect(fleet, WAIT, 4, "is stalled: Blocked on member-1");
     assert_eq!(kstatus(fleet), Status::Failed);
 
     // Another run could now fix it.

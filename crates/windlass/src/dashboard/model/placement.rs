@@ -9,6 +9,7 @@ use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::binding::BindingState;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
@@ -205,6 +206,11 @@ pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
 fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
     let mut objects = entry.failed_placements.iter().flatten();
     is_failure(stage, condition)
+        || find(
+            entry.conditions.as_deref().unwrap_or_default(),
+            WORKLOAD_FAILING,
+        )
+        .is_some()
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
