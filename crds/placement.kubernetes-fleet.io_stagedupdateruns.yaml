@@ -44,7 +44,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1
@@ -1493,7 +1493,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1beta1

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::net::TcpListener;
 use std::path::PathBuf;
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -117,6 +117,19 @@ pub fn free_port() -> u16 {
 
 /// A process that is killed when this is dropped.
 pub struct Background(pub Child);
+
+impl Background {
+    /// Starts the `windlass` binary, with its output in a pipe.
+    ///
+    /// # Panics
+    /// If it does not start.
+    #[must_use]
+    pub fn windlass(args: &[&str]) -> Self {
+        let mut command = Command::new(crate::binary());
+        let child = command.args(args).stdout(Stdio::piped()).spawn();
+        Self(child.expect("the binary exists"))
+    }
+}
 
 impl Drop for Background {
     fn drop(&mut self) {

@@ -11098,7 +11098,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1
@@ -12874,7 +12874,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1alpha1
@@ -14650,7 +14650,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1beta1
@@ -25655,7 +25655,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1
@@ -27431,7 +27431,7 @@ spec:
       name: Strategy
       priority: 1
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Progressing")].message
+    - jsonPath: .status.conditions[-1:].message
       name: Status
       type: string
     name: v1beta1

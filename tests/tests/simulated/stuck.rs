@@ -216,7 +216,7 @@ fn an_update_run_says_what_it_waits_for(fleet: &mut Fleet) {
     assert_eq!(ready(fleet, "crp staged", "reason"), "RolloutPending");
 
     fleet.apply("hub", RUN);
-    run_says("to start it, set its state to Run");
+    run_says("the run starts when its state is Run");
     cli(fleet, "run start staged-1");
     run_says("Stage all waits for");
     placement_says("Update run staged-1: Stage all waits for");

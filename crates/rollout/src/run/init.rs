@@ -7,8 +7,8 @@ use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{
-    ClusterStatus, DELETION_STAGE, StageConfig, StageStatus, StageTask, TaskStatus, TaskType,
-    UpdateRunStatus, UpdateStrategySpec,
+    ClusterStatus, DELETION_STAGE, RunState, StageConfig, StageStatus, StageTask, TaskStatus,
+    TaskType, UpdateRunStatus, UpdateStrategySpec,
 };
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
@@ -133,8 +133,13 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             status = begun;
             status.conditions = conditions;
             let clusters = status.policy_observed_cluster_count.unwrap_or_default();
+            // The message stays after the start, so it must remain true.
+            let start = match view.run.spec.state.unwrap_or_default() {
+                RunState::Run => "",
+                _ => "; the run starts when its state is Run",
+            };
             let message = format!(
-                "{} in {}",
+                "{} in {}{start}",
                 text::count(clusters, "cluster"),
                 text::count(stages_of(&status), "stage")
             );

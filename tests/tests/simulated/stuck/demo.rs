@@ -4,15 +4,17 @@ use std::io::{BufRead, BufReader};
 
 use windlass_tests::Fleet;
 use windlass_tests::dashboard::Http;
+use windlass_tests::programs::Background;
 
 use super::assert_contains;
 
 const SUMMARY: &str = "Blocked on member-2: Deployment web/app can't pull image \"example/web:3\" (ImagePullBackOff). \
                        1 of 5 clusters updated, 3 waiting.";
 
-pub fn the_demo_ends_with_the_cause_and_serves_the_dashboard(_: &mut Fleet) {
-    let mut demo = windlass_tests::spawn(&["demo"]);
-    let lines = BufReader::new(demo.0.stdout.take().unwrap()).lines();
+pub fn the_demo_ends_with_the_cause_and_serves_the_dashboard(fleet: &mut Fleet) {
+    let folder = fleet.kubeconfig("hub").with_file_name("demo");
+    let mut demo = Background::windlass(&["demo", "--dir", folder.to_str().unwrap()]);
+    let lines = BufReader::new(demo.0.stdout.as_mut().unwrap()).lines();
     let lines = lines.map(Result::unwrap);
     let lines: Vec<String> = lines.take_while(|line| !line.contains("Ctrl-C")).collect();
     let text = lines.join("\n");
