@@ -14,8 +14,8 @@ const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const HUB_FLAGS: [&str; 2] = ["--cluster-unhealthy-threshold=5s", "--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 
-pub fn tests() -> Group {
-    scenarios! { set_up;
+pub fn tests() -> Vec<Group> {
+    let scenarios = scenarios! { set_up;
         every_place_names_the_cluster_that_blocks,
         a_restart_repeats_no_status_and_no_event after [every_place_names_the_cluster_that_blocks],
         a_fix_ends_the_report after [every_place_names_the_cluster_that_blocks],
@@ -23,8 +23,8 @@ pub fn tests() -> Group {
         an_update_run_says_what_it_waits_for,
         offline::an_unreachable_cluster_is_not_ready_by_its_last_report,
         demo::the_demo_ends_with_the_cause_and_serves_the_dashboard,
-    }
-    .build()
+    };
+    vec![scenarios.build()]
 }
 
 fn set_up() -> Fleet {
