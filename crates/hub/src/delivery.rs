@@ -43,6 +43,7 @@ use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
 use windlass_plan::{render, report_back};
 use windlass_render::Confinement;
+use windlass_render::cause::Diagnoses;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_status::digest::Digest;
@@ -236,6 +237,7 @@ impl Delivery {
             Arc::clone(&binding),
             Occasion::Version(Arc::clone(&content)),
         );
+        let work = named.as_ref().ok().cloned();
         let outcome = match named {
             Ok(work_name) => match member
                 .deliver_among(&desire(work_name), &known, &demand)
@@ -249,7 +251,9 @@ impl Delivery {
                 ..Outcome::default()
             },
         };
-        self.report(&binding, &content, digest, &outcome).await
+        let diagnoses = work.map(|work| member.diagnoses(&work)).unwrap_or_default();
+        self.report(&binding, &content, digest, &outcome, &diagnoses)
+            .await
     }
 
     /// The content of a snapshot after the binding's overrides.
@@ -286,6 +290,7 @@ impl Delivery {
         content: &Content,
         digest: Digest,
         outcome: &Outcome,
+        diagnoses: &Diagnoses,
     ) -> Result<Next, ApiError> {
         if let Some(error @ ApiError::Rejected(why)) = &outcome.error {
             let cluster = &binding.spec.target_cluster;
@@ -326,7 +331,7 @@ impl Delivery {
                             stuck,
                             ..
                         } = outcome;
-                        report.compared(manifests, differences, leftovers, stuck);
+                        report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
                     }
                 }
                 report.reported_back(mirror::copy_result(copied.as_ref()));

@@ -143,6 +143,7 @@ impl Member {
         demand: Option<&Arc<dyn Demand>>,
     ) -> Result<Passed, ApiError> {
         if EffectiveApply::of(Some(&desired.strategy)).reports_diff() {
+            self.causes.end(&desired.work_name);
             return self.comparing_pass(desired, known).await;
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
@@ -204,6 +205,7 @@ impl Member {
         self.find_additions(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;
         self.poll(&mut items);
+        self.causes.note(&desired.work_name, &items);
         let again = self.follow(&items, &facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,

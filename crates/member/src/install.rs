@@ -33,7 +33,7 @@ pub fn all_rights() -> Value {
 }
 
 /// The minimum rights that the hub always needs: for its own inventory and token, for the properties of the cluster,
-/// and to check whether a namespace or a CRD exists.
+/// to check whether a namespace or a CRD exists, and to find out why a workload is not available.
 #[must_use]
 pub fn own_rights() -> Value {
     let read = json!(["get", "list", "watch"]);
@@ -44,6 +44,8 @@ pub fn own_rights() -> Value {
           "verbs": ["create"] },
         { "apiGroups": [""], "resources": ["nodes", "pods", "namespaces"], "verbs": read },
         { "apiGroups": ["apiextensions.k8s.io"], "resources": ["customresourcedefinitions"], "verbs": read },
+        { "apiGroups": [""], "resources": ["events", "persistentvolumeclaims"], "verbs": ["list"] },
+        { "apiGroups": ["apps"], "resources": ["replicasets", "controllerrevisions"], "verbs": ["list"] },
         { "apiGroups": ["autoscaling"], "resources": ["horizontalpodautoscalers"], "verbs": ["list"] },
         { "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["clusterroles"],
           "resourceNames": [SERVICE_ACCOUNT], "verbs": ["get", "delete"] },

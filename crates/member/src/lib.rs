@@ -20,6 +20,7 @@
 //! | [`inventory`] | the objects that were applied or are about to be |
 //! | [`revision`] | the version and placement of these objects, and whether the hub knows them |
 //! | [`availability`], [`report`] | their status |
+//! | `causes` | why workloads are not available |
 //! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
 //! | [`deliver`], `resolve`, `inspect`, `drift`, `apply`, `share`, `prune` | one pass |
@@ -37,6 +38,7 @@
 pub mod applier;
 mod apply;
 mod autoscalers;
+mod causes;
 pub mod claim;
 mod claimant;
 pub mod compare;

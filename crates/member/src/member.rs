@@ -20,6 +20,7 @@ use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::Record;
 
 use crate::applier::Applier;
+use crate::causes::Causes;
 use crate::claimant::Claimant;
 use crate::memory::Memory;
 use crate::object::{FIELD_MANAGER, state_of_meta};
@@ -56,6 +57,7 @@ pub struct Member {
     pub(crate) memory: Arc<Memory>,
     pub(crate) watches: Watches,
     pub(crate) unmarked: Unmarked,
+    pub(crate) causes: Arc<Causes>,
     works: Cache<AppliedWork>,
     /// resourceVersions by UID from answers to this engine's own writes.
     own: Arc<DashMap<String, String>>,
@@ -95,6 +97,7 @@ impl Member {
             discovery: Discovery::new(options.client.clone()),
             concurrency: options.concurrency.max(1),
             unmarked: Unmarked::new(options.client.clone(), Arc::clone(&options.wake)),
+            causes: Causes::new(options.client.clone(), Arc::clone(&options.wake)),
             watches: Watches::new(
                 options.client,
                 Scope::placed(),
@@ -116,6 +119,7 @@ impl Member {
         self.works.stop();
         self.watches.stop();
         self.unmarked.stop();
+        self.causes.stop();
     }
 
     /// Whether the AppliedWork of that name records that a desired state was applied completely.

@@ -75,6 +75,7 @@ impl Member {
             self.watches.claim(work, &[]).await;
             self.unmarked.end(work);
             self.memory.end(work);
+            self.causes.end(work);
             self.remove_work_lock(work);
         }
         step

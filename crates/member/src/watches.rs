@@ -18,6 +18,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::assess;
+use windlass_render::cause::Workload;
 use windlass_render::deletion::is_container;
 use windlass_render::manifest::ManifestId;
 
@@ -61,7 +62,9 @@ impl Scope {
         Self {
             selector: format!("{}={}", labels::PLACED, labels::PLACED_VALUE),
             owners: Arc::new(|object| works_of(object).map(str::to_owned).collect()),
-            stands_otherwise: |id, was, is| assess(id, was) != assess(id, is),
+            stands_otherwise: |id, was, is| {
+                assess(id, was) != assess(id, is) || Workload::of(id, was) != Workload::of(id, is)
+            },
         }
     }
 }

@@ -19,6 +19,8 @@
 //! | StatefulSet, DaemonSet | no: it is in events of the object, which the message mentions |
 //! | Job | no, until it has failed |
 //! | PersistentVolumeClaim that is Pending | no |
+//!
+//! [`crate::cause`] finds the reasons that are only in Pods and events.
 
 use jiff::Timestamp;
 use kube_core::DynamicObject;
@@ -136,7 +138,7 @@ const EVENTS: &str = "; if Pods are missing, check the object's events on the cl
 pub const WHY_LIMIT: usize = 1024;
 
 /// Why the cluster rejects Pods, if the object's status contains that.
-fn refused(live: &DynamicObject) -> Option<String> {
+pub(crate) fn refused(live: &DynamicObject) -> Option<String> {
     let failure = condition(live, "ReplicaFailure").filter(|found| found["status"] == "True")?;
     let text = |field: &str| failure[field].as_str().filter(|text| !text.is_empty());
     let why = text("message").or_else(|| text("reason"))?;
@@ -149,14 +151,14 @@ fn cut(text: &str) -> String {
     text
 }
 
-fn number(live: &DynamicObject, pointer: &str) -> i64 {
+pub(crate) fn number(live: &DynamicObject, pointer: &str) -> i64 {
     live.data
         .pointer(pointer)
         .and_then(Value::as_i64)
         .unwrap_or(0)
 }
 
-fn is_observed(live: &DynamicObject) -> bool {
+pub(crate) fn is_observed(live: &DynamicObject) -> bool {
     number(live, "/status/observedGeneration") == live.metadata.generation.unwrap_or(0)
 }
 
@@ -273,7 +275,7 @@ fn service(live: &DynamicObject) -> Availability {
     }
 }
 
-fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a Value> {
+pub(crate) fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a Value> {
     let list = live.data.pointer("/status/conditions")?.as_array()?;
     list.iter().find(|condition| condition["type"] == type_)
 }

@@ -11,6 +11,7 @@
 //! ```
 
 pub mod availability;
+pub mod cause;
 pub mod confine;
 pub mod deletion;
 pub mod differences;

@@ -175,7 +175,7 @@ impl State {
         });
     }
 
-    fn delete_at(&mut self, place: &Place) {
+    pub(crate) fn delete_at(&mut self, place: &Place) {
         self.with(place, "", |state, at, _| {
             drop(state.delete(at, &Deletion::background()));
         });
@@ -242,7 +242,19 @@ impl State {
 
     /// Creates an object of the core group as a controller does, unless it exists.
     pub(crate) fn ensure(&mut self, plural: &str, namespace: &str, name: &str, object: Value) {
-        let Some(kind) = self.kinds.find("", plural).cloned() else {
+        self.ensure_in("", plural, namespace, name, object);
+    }
+
+    /// As [`Self::ensure`], in any group.
+    pub(crate) fn ensure_in(
+        &mut self,
+        group: &str,
+        plural: &str,
+        namespace: &str,
+        name: &str,
+        object: Value,
+    ) {
+        let Some(kind) = self.kinds.find(group, plural).cloned() else {
             return;
         };
         let Some(version) = kind.versions.first() else {

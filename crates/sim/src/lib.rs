@@ -14,7 +14,7 @@
 //! | `roles`, `admission` | what users may do, and what policies refuse |
 //! | `custom`, `structural` | the kinds of CustomResourceDefinitions |
 //! | `fields`, `typed`, `managed` | who manages which fields, and server-side apply |
-//! | `control`, `workloads`, `accounts` | the cluster's own controllers |
+//! | `control`, `workloads`, `pods`, `accounts` | the cluster's own controllers |
 //! | `service`, `listen`, `served` | the ways to a server, in the process and over TLS, and how many requests came |
 
 mod accounts;
@@ -37,6 +37,7 @@ mod kinds;
 mod listen;
 mod managed;
 mod patch;
+mod pods;
 mod proto;
 mod read;
 mod refusal;

@@ -1,4 +1,4 @@
-//! Workloads whose pods come up after a while, or never. There are no pods: their workload says how many there are.
+//! Workloads whose pods come up after a while, or never. Only a workload that can't run has a Pod ([`crate::pods`]).
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
@@ -6,6 +6,7 @@ use windlass_member::quantity::nanos;
 
 use crate::conditions::{condition, since};
 use crate::kinds::{Kind, Lookup, text};
+use crate::pods::Obstacle;
 use crate::state::{State, Task};
 use crate::store::Place;
 
@@ -30,8 +31,8 @@ impl State {
         }
     }
 
-    /// Whether pods of a template come up here: there are their images, and a node that they fit on.
-    fn can_run(&self, pod: &Value) -> bool {
+    /// Why the pods of a template don't come up here. They need a node that they fit on, and their images.
+    fn obstacle(&self, pod: &Value) -> Option<Obstacle> {
         let containers = pod["containers"].as_array().map_or(&[][..], Vec::as_slice);
         let is_missing = |container: &Value| {
             self.workloads
@@ -57,7 +58,13 @@ impl State {
         };
         let mut nodes = self.store.list("nodes", "").peekable();
         let is_anywhere = nodes.peek().is_none();
-        !containers.iter().any(is_missing) && (is_anywhere || nodes.any(|(_, node)| fits(node)))
+        if !is_anywhere && !nodes.any(|(_, node)| fits(node)) {
+            return Some(Obstacle::NoNode);
+        }
+        containers
+            .iter()
+            .any(is_missing)
+            .then_some(Obstacle::MissingImage)
     }
 
     /// Creates the claims of a StatefulSet's pods. They have no owner, so they outlive the StatefulSet.
@@ -103,8 +110,17 @@ impl State {
         let generation = object["metadata"]["generation"]
             .as_i64()
             .unwrap_or_default();
-        let is_new = object["status"]["observedGeneration"].as_i64() != Some(generation);
-        let runs = self.can_run(&object["spec"]["template"]["spec"]);
+        let is_new = match text(&object, "/kind") {
+            // A Job has no observed generation.
+            "Job" => object["status"]["startTime"].is_null(),
+            _ => object["status"]["observedGeneration"].as_i64() != Some(generation),
+        };
+        let obstacle = self.obstacle(&object["spec"]["template"]["spec"]);
+        let runs = obstacle.is_none();
+        if self.workloads.ready_after.is_some() {
+            let wants_pods = object["spec"]["replicas"] != 0 && object["spec"]["suspend"] != true;
+            self.see_to_pod(&object, &revision(&object), obstacle.filter(|_| wants_pods));
+        }
         let ready_after = self.workloads.ready_after.filter(|_| runs);
         let is_ready = ready_after.is_some_and(|after| after.is_zero() || !is_new);
         let nodes = self.store.list("nodes", "").count().max(1);
@@ -166,7 +182,7 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
         "DaemonSet" => json!({
             "currentNumberScheduled": wanted, "desiredNumberScheduled": wanted, "numberMisscheduled": 0,
             "numberReady": ready("numberReady"), "numberAvailable": ready("numberAvailable"),
-            "updatedNumberScheduled": ready("updatedNumberScheduled"),
+            "updatedNumberScheduled": if is_ready { nodes } else { 0 },
         }),
         "Job" if object["spec"]["suspend"] == true => {
             return json!({ "conditions": [condition("Suspended", true, "JobSuspended", "Job suspended")] });

@@ -1,5 +1,6 @@
 //! The image and the chart on a real kubelet. This suite needs root; `hack/test --all` runs it.
 
+mod causes;
 mod image;
 mod monitoring;
 mod node;
@@ -19,6 +20,7 @@ const ROLLED_OUT: &str = "kubectl -n fleet-system rollout status deploy --timeou
 
 pub(crate) fn tests() -> Vec<Group> {
     vec![
+        causes::tests(),
         image::tests(),
         scenarios! { || Cluster::up("pod", 2);
             the_previous_version_is_installed,

@@ -8,6 +8,7 @@
 
 mod architecture;
 mod bad_input;
+mod causes;
 mod clusters;
 mod deletions;
 mod evictions;
@@ -33,6 +34,7 @@ fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         architecture::tests(),
         bad_input::tests(),
+        causes::tests(),
         clusters::tests(),
         deletions::tests(),
         evictions::tests(),

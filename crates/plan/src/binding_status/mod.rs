@@ -1,5 +1,6 @@
 //! The status of a binding.
 
+mod cause;
 pub mod clock;
 mod differences;
 pub mod kept;

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
@@ -69,7 +70,8 @@ pub fn filled(
         && observed.is_none_or(|observed| !digest.is(observed))
     {
         // The old availability is not about the new content, so its clock starts again.
-        conditions.retain(|condition| condition.type_ != Stage::Available.as_str());
+        let outdated = [Stage::Available.as_str(), WORKLOAD_FAILING];
+        conditions.retain(|condition| !outdated.contains(&condition.type_.as_str()));
     }
     let mut report = Report {
         binding,

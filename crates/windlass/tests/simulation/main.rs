@@ -7,6 +7,7 @@
 )]
 
 mod apps;
+mod causes;
 mod fleet;
 mod invariants;
 mod net;

@@ -1,0 +1,256 @@
+//! When to check which workloads, and what the last checks have found. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use windlass_cluster::clock::Instant;
+use windlass_render::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
+use windlass_render::manifest::ManifestId;
+
+/// How long a workload may be unavailable before it costs a request.
+const GRACE: Duration = Duration::from_secs(5);
+/// The shortest pause between two checks of a workload.
+const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
+/// The longest pause while the cause is unknown.
+const LONGEST_SEARCH_PAUSE: Duration = Duration::from_secs(30);
+/// The longest pause otherwise.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Up to this many workloads are checked one by one. More are all checked in the same round.
+pub(super) const FEW: usize = 8;
+/// The shortest pause after such a round.
+const SHARED_PAUSE: Duration = Duration::from_secs(10);
+/// How long a description stays while only its details change, such as the exit code.
+const HOLD: Duration = Duration::from_secs(300);
+/// How long a crash loop is remembered while its workload looks healthy.
+const RELAPSE: Duration = Duration::from_secs(300);
+/// How long the Pods of a failing Job must run until it counts as healthy.
+const CALM: Duration = Duration::from_secs(60);
+/// After this time without a delivery, a Work is woken. If it still gets none, the hub has stopped delivering it.
+const RENEWAL: Duration = Duration::from_secs(600);
+
+/// A workload after a pass.
+pub(super) struct Seen {
+    pub id: ManifestId,
+    pub workload: Workload,
+    pub is_applied_now: bool,
+}
+
+/// A workload in a round.
+pub(super) struct Check {
+    work: String,
+    id: ManifestId,
+    pub workload: Workload,
+    pub previous: Option<Finding>,
+}
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Schedule {
+    /// The Works that have had a pass, and have workloads.
+    known: BTreeSet<String>,
+    /// Those of them with entries.
+    works: BTreeMap<String, Work>,
+    not_before: Option<Instant>,
+}
+
+struct Work {
+    noted: Instant,
+    entries: BTreeMap<ManifestId, Entry>,
+}
+
+struct Entry {
+    workload: Workload,
+    /// When it became unavailable.
+    since: Instant,
+    /// When to check it; none if nothing can change any more.
+    due: Option<Instant>,
+    diagnosis: Option<Diagnosis>,
+    diagnosed: Instant,
+    /// Since when it looks healthy, between two crashes or for good.
+    recovered: Option<Instant>,
+}
+
+impl Schedule {
+    /// Records the workloads of a Work. Returns when its diagnoses change without a check.
+    pub fn note(&mut self, work: &str, seen: Vec<Seen>, now: Instant) -> Option<Duration> {
+        let is_first = !seen.is_empty() && self.known.insert(work.to_owned());
+        let old = self.works.remove(work).map(|work| work.entries);
+        let (mut old, mut entries) = (old.unwrap_or_default(), BTreeMap::new());
+        for seen in seen {
+            let known = old.remove(&seen.id);
+            let entry = match known.filter(|it| it.continues_with(&seen.workload, now)) {
+                Some(known) => known.updated(seen.workload, now),
+                None => Entry::new(seen.workload, is_first && !seen.is_applied_now, now),
+            };
+            entries.extend(entry.map(|entry| (seen.id, entry)));
+        }
+        let again = entries.values().filter_map(|it| it.calm_in(now)).min();
+        if !entries.is_empty() {
+            let noted = now;
+            self.works.insert(work.to_owned(), Work { noted, entries });
+        }
+        again
+    }
+
+    pub fn end(&mut self, work: &str) {
+        self.known.remove(work);
+        self.works.remove(work);
+    }
+
+    pub fn diagnoses(&self, work: &str, now: Instant) -> Diagnoses {
+        let mut diagnoses = Diagnoses::new();
+        for (id, entry) in self.works.get(work).into_iter().flat_map(|it| &it.entries) {
+            if entry.recovered.is_none() || entry.calm_in(now).is_some() {
+                diagnoses.extend(entry.diagnosis.clone().map(|it| (id.clone(), it)));
+            }
+        }
+        diagnoses
+    }
+
+    /// When the next round is due; none if no workload needs one.
+    pub fn next_round(&self) -> Option<Instant> {
+        let entries = self.works.values().flat_map(|work| work.entries.values());
+        let first = entries.filter_map(Entry::next_check).min()?;
+        Some(self.not_before.map_or(first, |at| at.max(first)))
+    }
+
+    /// The workloads of a round that starts now.
+    pub fn begin(&mut self, now: Instant) -> Vec<Check> {
+        let abandoned = |work: &Work| now > work.noted + RENEWAL + LONGEST_PAUSE * 3;
+        let mut ripe = Vec::new();
+        self.works.retain(|name, work| {
+            if abandoned(work) {
+                self.known.remove(name);
+            }
+            !abandoned(work)
+        });
+        for (name, work) in &self.works {
+            let entries = work.entries.iter();
+            let entries = entries.filter(|(_, it)| it.since + GRACE <= now);
+            ripe.extend(entries.filter_map(|(id, it)| Some((it.next_check()?, name, id, it))));
+        }
+        if ripe.len() <= FEW {
+            ripe.retain(|(due, ..)| *due <= now);
+        }
+        let checks = ripe.into_iter().map(|(_, work, id, entry)| Check {
+            work: work.clone(),
+            id: id.clone(),
+            workload: entry.workload.clone(),
+            previous: entry.finding().cloned(),
+        });
+        checks.collect()
+    }
+
+    /// Records the results of a round; none if its requests have failed. Returns the Works to wake.
+    pub fn finish(
+        &mut self,
+        checks: Vec<Check>,
+        results: Option<Vec<Option<Diagnosis>>>,
+        now: Instant,
+    ) -> BTreeSet<String> {
+        let is_shared = checks.len() > FEW;
+        self.not_before = Some(
+            now + if is_shared {
+                SHARED_PAUSE
+            } else {
+                SHORTEST_PAUSE
+            },
+        );
+        let (mut results, mut woken) = (results.into_iter().flatten(), BTreeSet::new());
+        for check in checks {
+            let result = results.next();
+            let Some(work) = self.works.get_mut(&check.work) else {
+                continue;
+            };
+            let entry = work.entries.get_mut(&check.id);
+            let Some(entry) = entry.filter(|it| it.workload.has_spec_of(&check.workload)) else {
+                continue;
+            };
+            let is_final = result.is_some() && check.workload.state() == State::Failed;
+            let has_changed = result.is_some_and(|result| entry.record(result, now));
+            entry.due = (!is_final).then(|| now + entry.pause(now));
+            if has_changed || now > work.noted + RENEWAL {
+                woken.insert(check.work);
+            }
+        }
+        woken
+    }
+}
+
+const fn is_suspect(workload: &Workload) -> bool {
+    matches!(workload.state(), State::Waiting | State::Failed)
+}
+
+impl Entry {
+    /// `is_inherited`: an earlier process has applied the workload, and may have reported a cause.
+    fn new(workload: Workload, is_inherited: bool, now: Instant) -> Option<Self> {
+        is_suspect(&workload).then(|| Self {
+            workload,
+            since: now,
+            due: Some(now + GRACE),
+            diagnosis: is_inherited.then_some(Diagnosis::Unchecked),
+            diagnosed: now,
+            recovered: None,
+        })
+    }
+
+    fn finding(&self) -> Option<&Finding> {
+        self.diagnosis.as_ref()?.finding()
+    }
+
+    fn next_check(&self) -> Option<Instant> {
+        self.due.filter(|_| self.recovered.is_none())
+    }
+
+    fn continues_with(&self, workload: &Workload, now: Instant) -> bool {
+        self.workload.has_spec_of(workload) && self.recovered.is_none_or(|at| now < at + RELAPSE)
+    }
+
+    fn updated(mut self, workload: Workload, now: Instant) -> Option<Self> {
+        if is_suspect(&workload) {
+            self.recovered = None;
+        } else if self.finding().is_some_and(Finding::is_intermittent) {
+            self.recovered.get_or_insert(now);
+        } else {
+            return None;
+        }
+        // A Job that has failed may be deleted soon, with its Pods.
+        if workload.state() == State::Failed && self.workload.state() != State::Failed {
+            self.due = Some(now.max(self.since + GRACE));
+        }
+        self.workload = workload;
+        Some(self)
+    }
+
+    /// How much longer a Job whose Pods run again keeps its diagnosis.
+    fn calm_in(&self, now: Instant) -> Option<Duration> {
+        let calm = self.recovered? + CALM;
+        (self.workload.state() == State::Running && now < calm).then(|| calm - now)
+    }
+
+    /// Returns whether the diagnosis has changed.
+    fn record(&mut self, result: Option<Diagnosis>, now: Instant) -> bool {
+        let new = result.as_ref().and_then(Diagnosis::finding);
+        let is_held = self.finding().zip(new).is_some_and(|(old, new)| {
+            old.is_intermittent() && old.cause == new.cause && now < self.diagnosed + HOLD
+        });
+        if is_held || result == self.diagnosis {
+            return false;
+        }
+        (self.diagnosis, self.diagnosed) = (result, now);
+        true
+    }
+
+    /// The pause grows with the time that the workload has been unavailable.
+    fn pause(&self, now: Instant) -> Duration {
+        let age = now - self.since;
+        match self.diagnosis {
+            Some(Diagnosis::Found(_) | Diagnosis::Denied(_)) => age.min(LONGEST_PAUSE),
+            _ => (age / 3).clamp(SHORTEST_PAUSE, LONGEST_SEARCH_PAUSE),
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "schedule_test.rs"]
+mod tests;

@@ -1,0 +1,125 @@
+use serde_json::{Value, json};
+use windlass_api::cause::Cause;
+use windlass_cluster::clock;
+
+use super::*;
+
+/// The schedule of a Work with one Job, in seconds since its start.
+struct Bench(Schedule, Instant);
+
+fn crash(code: u8) -> Option<Diagnosis> {
+    let finding = Finding::new(Cause::CrashLoop, code.to_string());
+    Some(Diagnosis::Found(finding))
+}
+
+impl Bench {
+    fn waiting() -> Self {
+        let mut bench = Self(Schedule::default(), clock::monotonic());
+        bench.sees(0, &json!({"active": 1}));
+        bench
+    }
+
+    fn at(&self, second: u64) -> Instant {
+        self.1 + Duration::from_secs(second)
+    }
+
+    fn sees(&mut self, second: u64, status: &Value) -> Option<Duration> {
+        let id = ManifestId {
+            group: "batch".into(),
+            version: "v1".into(),
+            kind: "Job".into(),
+            namespace: Some("web".into()),
+            name: "app".into(),
+        };
+        let live = serde_json::from_value(json!({"metadata": {"uid": "u"}, "status": status}));
+        let seen = Seen {
+            workload: Workload::of(&id, &live.unwrap()).unwrap(),
+            id,
+            is_applied_now: true,
+        };
+        self.0.note("work", vec![seen], self.at(second))
+    }
+
+    /// Runs the next round, and returns its second. `result` is none if its requests fail.
+    fn round(&mut self, result: Option<Option<Diagnosis>>) -> Option<u64> {
+        let at = self.0.next_round()?;
+        let checks = self.0.begin(at);
+        self.0.finish(checks, result.map(|it| vec![it]), at);
+        Some((at - self.1).as_secs())
+    }
+
+    fn shown(&self, second: u64) -> Option<Diagnosis> {
+        self.0
+            .diagnoses("work", self.at(second))
+            .into_values()
+            .next()
+    }
+}
+
+#[test]
+fn checks_slow_down() {
+    let seconds = |result: Option<Diagnosis>, rounds| {
+        let mut bench = Bench::waiting();
+        let all = (0..rounds).filter_map(|_| bench.round(Some(result.clone())));
+        all.collect::<Vec<_>>()
+    };
+    assert_eq!(seconds(crash(1), 7), [5, 10, 20, 40, 80, 140, 200]);
+    assert_eq!(
+        seconds(None, 12),
+        [5, 7, 9, 12, 16, 22, 29, 39, 52, 69, 93, 123]
+    );
+}
+
+#[test]
+fn another_exit_code_waits_but_another_cause_does_not() {
+    let mut bench = Bench::waiting();
+    bench.round(Some(crash(1)));
+    let mut second = 0;
+    while bench.shown(second) == crash(1) {
+        second = bench.round(Some(crash(2))).unwrap();
+    }
+    assert_eq!((second, bench.shown(second)), (320, crash(2)));
+    let memory = Some(Diagnosis::Found(Finding::new(Cause::OutOfMemory, "")));
+    bench.round(Some(memory.clone()));
+    assert_eq!(bench.shown(second), memory);
+    bench.round(None);
+    assert_eq!(
+        bench.shown(second),
+        memory,
+        "a failed request proves nothing"
+    );
+}
+
+#[test]
+fn a_job_keeps_its_cause_between_two_crashes() {
+    let mut bench = Bench::waiting();
+    bench.round(Some(crash(1)));
+    assert_eq!(bench.sees(6, &json!({"active": 1, "ready": 1})), Some(CALM));
+    assert_eq!(bench.0.next_round(), None);
+    assert_eq!((bench.shown(65), bench.shown(66)), (crash(1), None));
+    bench.sees(100, &json!({"active": 1}));
+    assert_eq!(bench.shown(100), crash(1));
+    bench.sees(
+        101,
+        &json!({"conditions": [{"type": "Complete", "status": "True"}]}),
+    );
+    assert_eq!(bench.shown(101), None);
+}
+
+#[test]
+fn a_failed_job_is_checked_once() {
+    let mut bench = Bench::waiting();
+    bench.sees(
+        1,
+        &json!({"conditions": [{"type": "Failed", "status": "True"}]}),
+    );
+    assert_eq!(bench.round(Some(crash(1))), Some(5));
+    assert_eq!((bench.0.next_round(), bench.shown(9999)), (None, crash(1)));
+}
+
+#[test]
+fn checks_end_when_a_work_is_no_longer_delivered() {
+    let mut bench = Bench::waiting();
+    let rounds = std::iter::from_fn(|| bench.round(Some(crash(1))));
+    assert_eq!(rounds.take(100).last(), Some(800));
+}

@@ -1,0 +1,138 @@
+//! The problems of a Pod before its containers run.
+
+use jiff::Timestamp;
+use windlass_api::cause::Cause;
+
+use super::evidence::Evidence;
+use super::objects::{Event, Pod};
+use super::{Finding, container, wording};
+
+/// The seconds that a Pod may wait for a node, or for an object that is applied with it.
+pub(super) const SHORT_WAIT: i64 = 10;
+/// The seconds that a Pod may wait for a volume or its network.
+const LONG_WAIT: i64 = 20;
+/// The seconds that a volume may take to be provisioned for the node that the scheduler has chosen.
+const PROVISIONING: i64 = 60;
+/// The kubelet repeats an event within this many seconds while its problem lasts.
+const REPEATED: i64 = 600;
+
+/// What all Pods of a workload share.
+pub(super) struct Context<'a> {
+    pub evidence: &'a Evidence,
+    pub is_job: bool,
+    /// The last diagnosis found a container that keeps failing.
+    pub was_restarting: bool,
+    /// When the workload's last Pod was created.
+    pub newest: Option<Timestamp>,
+    pub now: Timestamp,
+}
+
+impl Context<'_> {
+    /// The seconds since a time.
+    pub fn age(&self, time: Option<Timestamp>) -> Option<i64> {
+        time.map(|time| self.now.duration_since(time).as_secs())
+    }
+
+    fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
+        let age = self.age(pod.metadata.creation_timestamp);
+        age.is_none_or(|age| age >= seconds)
+    }
+}
+
+pub(super) fn findings(pod: &Pod, context: &Context<'_>) -> Vec<Finding> {
+    match pod.status.phase.as_str() {
+        "Succeeded" => Vec::new(),
+        "Failed" => ended(pod, context).into_iter().collect(),
+        _ if !pod.is_scheduled() => unscheduled(pod, context).into_iter().collect(),
+        _ => {
+            let events = context.evidence.events_of(&pod.metadata.uid).iter();
+            let of_node = events.filter_map(|event| not_set_up(pod, event, context));
+            let statuses = pod.statuses();
+            let of_containers = statuses.filter_map(|it| container::finding(pod, it, context));
+            of_node.chain(of_containers).collect()
+        }
+    }
+}
+
+/// A failed Pod stays after its controller has replaced it. It then matters only to a Job.
+fn ended(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+    if !context.is_job && pod.metadata.creation_timestamp < context.newest {
+        return None;
+    }
+    match pod.status.reason.as_str() {
+        "" => container::final_exit(pod),
+        reason => {
+            let text = format!("has a Pod that its node has rejected or stopped ({reason})");
+            Some(Finding::new(Cause::StartFailed, text))
+        }
+    }
+}
+
+fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+    let verdict = pod.condition("PodScheduled");
+    if verdict.is_some_and(|verdict| verdict.reason == "SchedulingGated") {
+        return None;
+    }
+    let Some(verdict) = verdict.filter(|verdict| verdict.reason == "Unschedulable") else {
+        return unbound(pod, context).filter(|_| context.has_waited(pod, PROVISIONING));
+    };
+    let why = wording::scheduler(&verdict.message);
+    let text = format!("can't be scheduled: {why}");
+    // A claim that waits for its first consumer is also unbound if the Pod fits on no node.
+    if !wording::blames_claim(&why) {
+        let finding = Finding::new(Cause::Unschedulable, text);
+        return context.has_waited(pod, SHORT_WAIT).then_some(finding);
+    }
+    let finding = unbound(pod, context).unwrap_or_else(|| Finding::new(Cause::ClaimNotBound, text));
+    context.has_waited(pod, LONG_WAIT).then_some(finding)
+}
+
+/// The first claim of a Pod that is missing or not bound.
+fn unbound(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+    let mut claims = context.evidence.claims_of(pod)?.into_iter();
+    let (name, claim) = claims.find(|(_, it)| it.is_none_or(|it| it.status.phase != "Bound"))?;
+    let state = match claim.map(|claim| claim.spec.storage_class_name.as_deref()) {
+        None => "does not exist".to_owned(),
+        Some(None | Some("")) => "is not bound (no storage class)".to_owned(),
+        Some(Some(class)) => format!("is not bound (storage class {class:?})"),
+    };
+    let text = format!("needs PersistentVolumeClaim {name:?}, which {state}");
+    Some(Finding::new(Cause::ClaimNotBound, text))
+}
+
+/// What an event says about a Pod's volumes or sandbox. The messages of storage drivers and network plugins contain
+/// identifiers and the output of commands, so they stay on the cluster.
+fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding> {
+    let is_set_up =
+        pod.holds("PodReadyToStartContainers") || pod.statuses().any(container::is_past_set_up);
+    if is_set_up || context.age(event.last_seen()) > Some(REPEATED) {
+        return None;
+    }
+    let reason = event.reason.as_str();
+    let text = match reason {
+        "FailedMount" | "FailedAttachVolume" | "FailedMapVolume" => {
+            if let Some(missing) = wording::missing_config(&event.message) {
+                let text = format!("can't mount a volume: {missing} ({reason})");
+                let finding = Finding::new(Cause::ConfigMissing, text);
+                return context.has_waited(pod, SHORT_WAIT).then_some(finding);
+            }
+            let volume = volume_in(pod, &event.message);
+            format!("can't mount {volume} ({reason})")
+        }
+        "FailedCreatePodSandBox" | "NetworkNotReady" => {
+            format!("can't get a sandbox for a Pod ({reason})")
+        }
+        _ => return None,
+    };
+    let finding = Finding::new(Cause::StartFailed, text);
+    context.has_waited(pod, LONG_WAIT).then_some(finding)
+}
+
+/// The volume of the Pod that a message names. That of the ServiceAccount's token has another name in each Pod.
+fn volume_in(pod: &Pod, message: &str) -> String {
+    let volumes = pod.spec.volumes.iter();
+    let stable = volumes.filter(|volume| !volume.name.starts_with("kube-api-access-"));
+    let mut named = stable.map(|volume| format!("volume {:?}", volume.name));
+    let found = named.find(|named| message.contains(named));
+    found.unwrap_or_else(|| "a volume".to_owned())
+}

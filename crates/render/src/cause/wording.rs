@@ -1,0 +1,86 @@
+//! Takes the stable part out of the messages of Kubernetes, for facts that have no field of their own. A message with
+//! an unknown form gives a less exact description. It never changes what the hub does.
+
+use windlass_api::text::fit_middle;
+
+use crate::availability::WHY_LIMIT;
+
+/// A message as one line of limited length, without a final full stop.
+pub(super) fn line(message: &str) -> String {
+    let words: Vec<&str> = message.split_whitespace().collect();
+    let mut line = words.join(" ").trim_end_matches('.').to_owned();
+    fit_middle(&mut line, WHY_LIMIT);
+    line
+}
+
+fn before<'a>(text: &'a str, mark: &str) -> &'a str {
+    text.split_once(mark).map_or(text, |(start, _)| start)
+}
+
+fn after<'a>(text: &'a str, mark: &str) -> &'a str {
+    text.split_once(mark).map_or(text, |(_, end)| end)
+}
+
+/// Why admission rejects a Pod, without the Pod's name and the current use of a quota.
+pub(super) fn rejection(message: &str) -> String {
+    let message = after(after(message, "Error creating: "), " failed error: ");
+    let named = ["\" is forbidden: ", "\" is invalid: "]
+        .iter()
+        .find_map(|mark| message.split_once(mark));
+    let why = named.map_or(message, |(_, why)| why);
+    let quota = why.split_once(", used: ").and_then(|(start, rest)| {
+        let (_, limit) = rest.split_once(", limited: ")?;
+        Some(format!("{start}, limited: {limit}"))
+    });
+    line(quota.as_deref().unwrap_or(why))
+}
+
+/// The scheduler's message, without its attempts to make room.
+pub(super) fn scheduler(message: &str) -> String {
+    let message = before(message, " preemption: ");
+    line(before(message, " no new claims to deallocate"))
+}
+
+/// Whether the scheduler waits for a claim.
+pub(super) fn blames_claim(message: &str) -> bool {
+    let message = message.to_ascii_lowercase();
+    message.contains("persistentvolumeclaim") || message.contains("persistent volumes to bind")
+}
+
+/// The part of a kubelet's message that names a missing Secret, ConfigMap or key.
+pub(super) fn missing_config(message: &str) -> Option<String> {
+    let why = after(message, "\" : ");
+    let is_object = ["secret \"", "configmap \""]
+        .iter()
+        .any(|kind| why.trim_start_matches('[').starts_with(kind));
+    let is_missing = is_object && why.contains("\" not found")
+        || why.starts_with("couldn't find key ")
+        || why.contains("references non-existent ");
+    is_missing.then(|| line(why))
+}
+
+/// Why the kubelet rejects a container's configuration, without the Pod's name.
+pub(super) fn config_error(message: &str) -> String {
+    line(before(message, " (pod: "))
+}
+
+/// Whether an event is about the probe of this kind, such as `liveness`.
+pub(super) fn is_about_probe(message: &str, kind: &str) -> bool {
+    let message = after(message, "(combined from similar events): ");
+    before(message, " probe ").eq_ignore_ascii_case(kind)
+}
+
+/// The result of a network probe, in fixed words. The message may contain the Pod's address and a response.
+pub(super) fn probe_result(message: &str) -> Option<String> {
+    if let Some((_, rest)) = message.split_once("statuscode: ") {
+        let code: u16 = rest.get(..3)?.parse().ok()?;
+        return Some(format!("HTTP status {code}"));
+    }
+    let results = [
+        ("connection refused", "connection refused"),
+        ("deadline exceeded", "timeout"),
+        ("timeout", "timeout"),
+    ];
+    let found = results.iter().find(|(mark, _)| message.contains(mark));
+    found.map(|(_, result)| (*result).to_owned())
+}

@@ -1,0 +1,151 @@
+//! What a workload's own status says.
+
+use kube_core::DynamicObject;
+use serde_json::Value;
+
+use crate::availability::{Availability, assess, condition, holds, is_observed, number, refused};
+use crate::manifest::ManifestId;
+
+/// Whether a workload's Pods are worth a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum State {
+    /// It is available, complete or suspended.
+    Healthy,
+    /// It is a Job whose Pods are all ready.
+    Running,
+    /// Some of its Pods are missing or not ready.
+    Waiting,
+    /// It is a Job that has failed. Its Pods no longer change.
+    Failed,
+}
+
+/// A Deployment, StatefulSet, DaemonSet or Job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Workload {
+    pub(super) kind: Kind,
+    pub(super) namespace: String,
+    pub(super) uid: String,
+    generation: Option<i64>,
+    labels: String,
+    pub(super) state: State,
+    pub(super) is_observed: bool,
+    /// Its controller has created fewer Pods than it wants. A Deployment has `rejection` instead.
+    pub(super) lacks_pods: bool,
+    pub(super) rejection: Option<String>,
+    /// Why a Deployment has given up.
+    pub(super) failure: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Deployment,
+    StatefulSet { revision: String },
+    DaemonSet,
+    Job,
+}
+
+impl Workload {
+    /// None for other kinds.
+    #[must_use]
+    pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
+        let count = |pointer| number(live, pointer);
+        let (kind, lacks_pods) = match (id.group.as_str(), id.kind.as_str()) {
+            ("apps", "Deployment") => (Kind::Deployment, false),
+            ("apps", "StatefulSet") => {
+                let revision = live.data["status"]["updateRevision"].as_str();
+                let revision = revision.unwrap_or_default().to_owned();
+                let lacks_pods = count("/status/replicas") < count("/spec/replicas");
+                (Kind::StatefulSet { revision }, lacks_pods)
+            }
+            ("apps", "DaemonSet") => (
+                Kind::DaemonSet,
+                count("/status/updatedNumberScheduled") < count("/status/desiredNumberScheduled"),
+            ),
+            ("batch", "Job") => (Kind::Job, count("/status/active") < wanted_by_job(live)),
+            _ => return None,
+        };
+        let state = match assess(id, live) {
+            Availability::Failed(_) => State::Failed,
+            Availability::NotYet(_) => State::Waiting,
+            _ if kind == Kind::Job => state_of_job(live, lacks_pods),
+            _ => State::Healthy,
+        };
+        let stalled = condition(live, "Progressing").filter(|found| found["status"] == "False");
+        Some(Self {
+            namespace: id.namespace.clone()?,
+            uid: live.metadata.uid.clone()?,
+            generation: live.metadata.generation,
+            labels: labels(&live.data["spec"]["selector"]["matchLabels"]),
+            state,
+            is_observed: kind == Kind::Job || is_observed(live),
+            lacks_pods,
+            rejection: refused(live),
+            failure: stalled.map(stall),
+            kind,
+        })
+    }
+
+    /// Whether its Pods are worth a request.
+    #[must_use]
+    pub const fn state(&self) -> State {
+        self.state
+    }
+
+    /// Its namespace.
+    #[must_use]
+    pub fn namespace(&self) -> &str {
+        &self.namespace
+    }
+
+    /// A label selector that matches its Pods and revisions, and maybe others.
+    #[must_use]
+    pub fn labels(&self) -> &str {
+        &self.labels
+    }
+
+    /// Whether both are the same object with the same spec.
+    #[must_use]
+    pub fn has_spec_of(&self, other: &Self) -> bool {
+        self.uid == other.uid && self.generation == other.generation
+    }
+
+    pub(super) fn is_job(&self) -> bool {
+        self.kind == Kind::Job
+    }
+}
+
+/// How many Pods a Job wants to run now.
+fn wanted_by_job(live: &DynamicObject) -> i64 {
+    let spec = &live.data["spec"];
+    let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
+    let succeeded = number(live, "/status/succeeded");
+    match spec["completions"].as_i64() {
+        Some(completions) => parallelism.min(completions - succeeded),
+        // The first success ends a Job that works on a queue.
+        None if succeeded > 0 => 0,
+        None => parallelism,
+    }
+}
+
+fn state_of_job(live: &DynamicObject, lacks_pods: bool) -> State {
+    if holds(live, "Complete") || live.data["spec"]["suspend"] == true {
+        State::Healthy
+    } else if lacks_pods || number(live, "/status/ready") < number(live, "/status/active") {
+        State::Waiting
+    } else {
+        State::Running
+    }
+}
+
+/// The condition's message names a ReplicaSet, and adds nothing to the reason.
+fn stall(condition: &Value) -> String {
+    let reason = condition["reason"].as_str().unwrap_or("unknown reason");
+    format!("its rollout makes no progress ({reason})")
+}
+
+fn labels(labels: &Value) -> String {
+    let pairs = labels.as_object().into_iter().flatten();
+    let pairs = pairs.filter_map(|(key, value)| Some(format!("{key}={}", value.as_str()?)));
+    pairs.collect::<Vec<_>>().join(",")
+}

@@ -1,0 +1,104 @@
+//! A Pod for each workload that can't run, so that the cause is where a real cluster has it. Other workloads have no
+//! Pods.
+
+use serde_json::{Value, json};
+
+use crate::conditions::condition;
+use crate::kinds::text;
+use crate::state::State;
+use crate::store::{Place, key};
+
+/// Why the Pods of a template can't run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    NoNode,
+    MissingImage,
+}
+
+impl State {
+    /// Replaces what a workload owns with its failing Pod, if it has an obstacle. `revision` names its template.
+    pub(crate) fn see_to_pod(&mut self, workload: &Value, revision: &str, why: Option<Obstacle>) {
+        let kind = text(workload, "/kind");
+        if kind == "ReplicaSet" {
+            return;
+        }
+        for place in self.store.owned_by(text(workload, "/metadata/uid")) {
+            let object = self.store.at(&place.resource, &place.key);
+            let is_ours = object.is_some_and(|it| it["metadata"]["annotations"][MARK] == "true");
+            if is_ours {
+                self.delete_at(&place);
+            }
+        }
+        let Some(obstacle) = why else { return };
+        let template = &workload["spec"]["template"];
+        let mut pod = dependent(workload, template, revision);
+        if kind == "Deployment" {
+            let mut set = pod;
+            set["metadata"]["annotations"]["deployment.kubernetes.io/revision"] = json!("1");
+            set["spec"] = json!({ "replicas": 1, "selector": workload["spec"]["selector"], "template": template });
+            let Some(set) = self.make("apps", "replicasets", set) else {
+                return;
+            };
+            pod = dependent(&set, template, revision);
+        } else if kind == "DaemonSet" {
+            let mut history = pod.clone();
+            (history["revision"], history["data"]) = (json!(1), json!({ "spec": {} }));
+            self.make("apps", "controllerrevisions", history);
+        }
+        let name = format!("{revision}-0");
+        let place = Place {
+            resource: "pods".to_owned(),
+            key: key(text(workload, "/metadata/namespace"), &name),
+        };
+        (pod["metadata"]["name"], pod["spec"]) = (json!(name), template["spec"].clone());
+        self.make("", "pods", pod);
+        let status = self.status_of_pod(&template["spec"], obstacle);
+        self.change(&place, "status", |pod| pod["status"] = status);
+    }
+
+    /// Creates an object unless it exists, and returns it.
+    fn make(&mut self, group: &str, plural: &str, object: Value) -> Option<Value> {
+        let namespace = text(&object, "/metadata/namespace").to_owned();
+        let name = text(&object, "/metadata/name").to_owned();
+        self.ensure_in(group, plural, &namespace, &name, object);
+        let kind = self.kinds.find(group, plural)?;
+        let stored = self.store.get(kind, &key(&namespace, &name))?;
+        Some(Value::clone(stored))
+    }
+
+    fn status_of_pod(&self, spec: &Value, obstacle: Obstacle) -> Value {
+        if obstacle == Obstacle::NoNode {
+            let nodes = self.store.list("nodes", "").count();
+            let message = format!("0/{nodes} nodes are available: the Pod fits on none of them.");
+            let verdict = condition("PodScheduled", false, "Unschedulable", &message);
+            return json!({ "phase": "Pending", "conditions": [verdict] });
+        }
+        let containers = spec["containers"].as_array().into_iter().flatten();
+        let statuses = containers.map(|container| {
+            let image = text(container, "/image");
+            let reason = match self.workloads.missing_images.contains(image) {
+                true => "ImagePullBackOff",
+                false => "ContainerCreating",
+            };
+            json!({ "name": container["name"], "image": image, "imageID": "", "ready": false, "restartCount": 0,
+                "state": { "waiting": { "reason": reason } } })
+        });
+        json!({ "phase": "Pending", "conditions": [condition("PodScheduled", true, "", "")],
+            "containerStatuses": statuses.collect::<Vec<_>>() })
+    }
+}
+
+/// Annotation of the objects that this module creates. It deletes no others.
+const MARK: &str = "windlass.dev/simulated";
+
+/// The metadata of an object that a controller makes from a template.
+fn dependent(owner: &Value, template: &Value, revision: &str) -> Value {
+    let reference = json!({ "apiVersion": owner["apiVersion"], "kind": owner["kind"],
+        "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"], "controller": true });
+    let mut metadata = json!({ "name": revision, "namespace": owner["metadata"]["namespace"],
+        "labels": template["metadata"]["labels"], "annotations": { MARK: "true" }, "ownerReferences": [reference] });
+    if matches!(text(owner, "/kind"), "StatefulSet" | "DaemonSet") {
+        metadata["labels"]["controller-revision-hash"] = json!(revision);
+    }
+    json!({ "metadata": metadata })
+}

@@ -1,0 +1,275 @@
+//! The causes that the hub finds in the Pods and events of a real kubelet. This needs no image of Windlass.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use windlass_tests::programs::{free_port, packaged};
+use windlass_tests::{Fleet, Group, pages, scenarios, within};
+
+/// The only program of the image. Its output must never reach the hub.
+const PROGRAM: &str = r#"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+int main(int count, char **args) {
+  if (count == 1) return pause();
+  if (!strcmp(args[1], "eat")) for (int i = 0; i < 256; i++) memset(malloc(1 << 20), 1, 1 << 20);
+  puts("hunter2");
+  return 3;
+}"#;
+
+/// A hub, and a cluster with a node.
+struct Fleets {
+    hub: Fleet,
+    _cluster: Fleet,
+}
+
+pub(super) fn tests() -> Group {
+    scenarios! { set_up; the_hub_finds_each_cause, }.build()
+}
+
+fn set_up() -> Fleets {
+    let cluster = Fleet::with_hub_controllers("causes-node", 0);
+    std::fs::write(cluster.kubeconfig("hub").with_file_name("app.c"), PROGRAM).unwrap();
+    let script = format!(
+        "set -e; cc -static -o app app.c
+         buildah=\"buildah --root $PWD/store --runroot $PWD/store-run --storage-driver vfs\"
+         container=$($buildah from scratch)
+         $buildah copy $container app /app
+         $buildah commit --quiet $container docker-archive:app.tar:localhost/app:1
+         PATH={}:$PATH $REPO/hack/fleet node . app.tar
+         kubectl create namespace rejected
+         kubectl label namespace rejected pod-security.kubernetes.io/enforce=baseline",
+        packaged("containerd").with_file_name("").display()
+    );
+    drop(pages::run(&cluster, &script));
+    let mut hub = Fleet::up("causes-hub", 0);
+    hub.apply("hub", &hub.windlass(&["crds"]).unwrap());
+    hub.start_hub();
+    let member = cluster.kubeconfig("hub");
+    let join = format!(
+        "windlass join node --member-kubeconfig {}",
+        member.display()
+    );
+    drop(pages::run(&hub, &join));
+    Fleets {
+        hub,
+        _cluster: cluster,
+    }
+}
+
+/// A workload in its own namespace, with its own placement.
+struct Case {
+    name: &'static str,
+    kind: &'static str,
+    container: Value,
+    pod: Value,
+    cause: &'static str,
+    /// The start of the message after the workload's name.
+    text: String,
+}
+
+fn case(
+    name: &'static str,
+    kind: &'static str,
+    spec: [Value; 2],
+    cause: &'static str,
+    text: &str,
+) -> Case {
+    let [container, pod] = spec;
+    Case {
+        name,
+        kind,
+        container,
+        pod,
+        cause,
+        text: text.to_owned(),
+    }
+}
+
+fn of_containers() -> Vec<Case> {
+    let image = format!("127.0.0.1:{}/web:3", free_port());
+    let pull = format!("can't pull image \"{image}\" (ImagePullBackOff)");
+    let with = |container: Value| [container, json!({})];
+    let crash = json!({"args": ["crash"], "terminationMessagePolicy": "FallbackToLogsOnError"});
+    let eat = json!({"args": ["eat"], "resources": {"limits": {"memory": "32Mi"}}});
+    let init = json!({"initContainers": [{"name": "init", "image": "localhost/app:1", "command": ["/app", "crash"]}]});
+    let secret = json!({"envFrom": [{"secretRef": {"name": "db"}}]});
+    let ready =
+        json!({"readinessProbe": {"exec": {"command": ["/app", "crash"]}, "periodSeconds": 2}});
+    let port = json!({"host": "127.0.0.1", "port": free_port()});
+    let live = json!({"livenessProbe": {"tcpSocket": port, "periodSeconds": 1}, "readinessProbe": {"tcpSocket": port}});
+    vec![
+        case(
+            "image",
+            "Deployment",
+            with(json!({"image": image})),
+            "ImagePull",
+            &pull,
+        ),
+        case(
+            "job-image",
+            "Job",
+            with(json!({"image": image})),
+            "ImagePull",
+            &pull,
+        ),
+        case(
+            "crash",
+            "Deployment",
+            with(crash.clone()),
+            "CrashLoop",
+            "keeps crashing: container \"app\" exits with code 3",
+        ),
+        case(
+            "job-crash",
+            "Job",
+            with(crash),
+            "CrashLoop",
+            "has a failed Pod: container \"app\" exited with code 3",
+        ),
+        case(
+            "init",
+            "DaemonSet",
+            [json!({}), init],
+            "CrashLoop",
+            "keeps crashing: container \"init\" exits with code 3",
+        ),
+        case(
+            "memory",
+            "StatefulSet",
+            with(eat),
+            "OutOfMemory",
+            "runs out of memory: container \"app\" exceeds its limit of 32Mi",
+        ),
+        case(
+            "secret",
+            "DaemonSet",
+            with(secret),
+            "ConfigMissing",
+            "can't start container \"app\": secret \"db\" not found",
+        ),
+        case(
+            "command",
+            "Deployment",
+            with(json!({"command": ["/none"]})),
+            "StartFailed",
+            "can't start container \"app\" (StartError)",
+        ),
+        case(
+            "ready",
+            "Deployment",
+            with(ready),
+            "ProbeFailed",
+            "fails the readiness probe of container \"app\"",
+        ),
+        case(
+            "live",
+            "Deployment",
+            with(live),
+            "ProbeFailed",
+            "fails the liveness probe of container \"app\" (connection refused)",
+        ),
+    ]
+}
+
+fn of_pods() -> Vec<Case> {
+    let with = |pod: Value| [json!({}), pod];
+    let map = json!({"volumes": [{"name": "v", "configMap": {"name": "settings"}}]});
+    let mount = json!({"volumeMounts": [{"name": "v", "mountPath": "/v"}]});
+    let claim = json!({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]});
+    let cpu = json!({"resources": {"requests": {"cpu": "9999"}}});
+    vec![
+        case(
+            "mount",
+            "Deployment",
+            [mount, map],
+            "ConfigMissing",
+            "can't mount a volume: configmap \"settings\" not found",
+        ),
+        case(
+            "cpu",
+            "Deployment",
+            [cpu, json!({})],
+            "Unschedulable",
+            "can't be scheduled: 0/1 nodes are available: 1 Insufficient cpu",
+        ),
+        case(
+            "claim",
+            "StatefulSet",
+            with(claim),
+            "ClaimNotBound",
+            "needs PersistentVolumeClaim \"data\", which does not exist",
+        ),
+        case(
+            "rejected",
+            "DaemonSet",
+            with(json!({})),
+            "PodRejected",
+            "can't create Pods: violates PodSecurity \"baseline:latest\"",
+        ),
+        case(
+            "account",
+            "Deployment",
+            with(json!({"serviceAccountName": "none"})),
+            "PodRejected",
+            "can't create Pods: error looking up service account",
+        ),
+    ]
+}
+
+impl Case {
+    fn manifests(&self) -> String {
+        let extended = |mut object: Value, more: &Value| {
+            let fields = object.as_object_mut().unwrap();
+            fields.extend(more.as_object().unwrap().clone());
+            object
+        };
+        let container = json!({"name": "app", "image": "localhost/app:1", "command": ["/app"]});
+        let pod = json!({"hostNetwork": true, "terminationGracePeriodSeconds": 1,
+            "containers": [extended(container, &self.container)]});
+        let labels = json!({"app": "app"});
+        let mut spec =
+            json!({"template": {"metadata": {"labels": labels}, "spec": extended(pod, &self.pod)}});
+        let version = if self.kind == "Job" {
+            spec["template"]["spec"]["restartPolicy"] = json!("Never");
+            "batch/v1"
+        } else {
+            spec["selector"] = json!({"matchLabels": labels});
+            "apps/v1"
+        };
+        let name = self.name;
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+        let workload = json!({"apiVersion": version, "kind": self.kind,
+            "metadata": {"name": "app", "namespace": name}, "spec": spec});
+        let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1",
+            "kind": "ClusterResourcePlacement", "metadata": {"name": name},
+            "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": name}]}});
+        format!("---\n{namespace}\n---\n{workload}\n---\n{placement}\n")
+    }
+}
+
+fn the_hub_finds_each_cause(Fleets { hub, .. }: &Fleets) {
+    let mut open: Vec<Case> = of_containers().into_iter().chain(of_pods()).collect();
+    hub.apply("hub", &open.iter().map(Case::manifests).collect::<String>());
+    let path = "{range .items[*].status.conditions[?(@.type==\"WorkloadFailing\")]}{.reason}: {.message}{\"\\n\"}{end}";
+    let mut last = String::new();
+    within(Duration::from_secs(240), "each cause is found", || {
+        let told = hub.get("hub", "clusterresourcebindings", path);
+        for line in told.lines().filter(|line| !last.contains(line)) {
+            println!("{line}");
+        }
+        open.retain(|it| {
+            !told.contains(&format!(
+                "{}: {} {}/app {}",
+                it.cause, it.kind, it.name, it.text
+            ))
+        });
+        last = told;
+        open.is_empty()
+    });
+    let everything = hub.kubectl("hub", "get clusterresourcebindings,crp,events -A -o json");
+    assert!(!everything.contains("hunter2") && !hub.log().contains("hunter2"));
+}
