@@ -23,6 +23,35 @@ pub fn commands(page: &str) -> Vec<String> {
     commands
 }
 
+/// A block of commands, and the output that the page shows for its last line.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Example {
+    /// The lines between two fences.
+    pub script: String,
+    /// The indented lines right after them; empty if there are none.
+    pub output: String,
+}
+
+/// The examples of a page whose commands span several lines, in order.
+///
+/// # Panics
+/// When there is no such page.
+#[must_use]
+pub fn examples(page: &str) -> Vec<Example> {
+    let text = std::fs::read_to_string(root().join("docs").join(page)).expect("the page exists");
+    let parts: Vec<&str> = text.split("```\n").skip(1).collect();
+    let example = |pair: &[&str]| {
+        let after = pair[1].trim_start_matches('\n').lines();
+        let output: Vec<&str> = after.map_while(|line| line.strip_prefix("    ")).collect();
+        Example {
+            script: pair[0].trim_end().to_owned(),
+            output: output.join("\n"),
+        }
+    };
+    parts.chunks_exact(2).map(example).collect()
+}
+
 /// Runs a command in the folder of the kubeconfigs, as somebody who sits at the hub.
 ///
 /// # Panics

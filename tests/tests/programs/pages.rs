@@ -1,6 +1,6 @@
 //! Pages of docs/ whose commands are run as they are written.
 
-use windlass_tests::pages::{commands, run};
+use windlass_tests::pages::{Example, commands, examples, run};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const PLACEMENT: &str = r"
@@ -13,7 +13,7 @@ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: app}]
 ";
 
 pub(crate) fn tests() -> Vec<Group> {
-    vec![scenarios! { clusters }.build()]
+    vec![scenarios! { clusters, choose_clusters, rolling_updates }.build()]
 }
 
 fn clusters() {
@@ -50,4 +50,36 @@ fn clusters() {
     told("get events", "MemberClusterLeftBehind");
     told("appliedworks --all", "\"app-work\" deleted");
     assert_eq!(fleet.get("member-3", "ns app", "{.status.phase}"), "Active");
+}
+
+fn choose_clusters() {
+    assert_eq!(follow("choose-clusters"), 9, "outputs that were compared");
+}
+
+fn rolling_updates() {
+    assert_eq!(follow("rolling-updates"), 4, "outputs that were compared");
+}
+
+/// Runs the examples of a page on four clusters, and waits for each output that it shows. Returns their number.
+fn follow(page: &str) -> usize {
+    let mut fleet = Fleet::up(page, 4);
+    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    fleet.start_hub();
+    for member in 1..=4 {
+        fleet.join(&format!("member-{member}"));
+    }
+    let run = |script: &str| run(&fleet, &format!("set -e; cd \"$REPO\"\n{script}"));
+    run("kubectl wait --for=condition=Healthy cluster --all --timeout=60s");
+    let mut compared = 0;
+    for Example { script, output, .. } in examples(&format!("{page}.md")) {
+        run(&script);
+        if !output.is_empty() {
+            let last = script.lines().last().unwrap();
+            eventually(&format!("{script}\nprints {output}"), || {
+                run(last).trim_end() == output
+            });
+            compared += 1;
+        }
+    }
+    compared
 }

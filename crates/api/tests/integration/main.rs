@@ -1,4 +1,5 @@
 //! Tests quantities and the CRDs.
 
+mod field_reference;
 mod quantity;
 mod schema;
