@@ -109,7 +109,7 @@ pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
         let source = source(chunk);
         let values = yaml::read(chunk, &left).map_err(|error| {
             let mut why = error.to_string();
-            text::fit(&mut why, 200);
+            text::fit_middle(&mut why, 200);
             rejected(format!("{source}: not YAML: {why}"))
         })?;
         for value in values.into_iter().flat_map(files::items) {

@@ -79,11 +79,11 @@ pub struct RenderError {
 }
 
 impl RenderError {
-    /// One with a message, cut to 1 KiB.
+    /// One with a message, which loses its middle if it is longer than 1 KiB.
     #[must_use]
     pub fn new(fault: RenderFault, message: impl Into<String>) -> Self {
         let mut message = message.into();
-        text::fit(&mut message, LONGEST);
+        text::fit_middle(&mut message, LONGEST);
         Self { fault, message }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kube::core::Status;
-use windlass_api::text::cut_chars;
+use windlass_api::text;
 
 /// Maximum length of a stored message, because a proxy may answer with a whole page.
 const LONGEST_MESSAGE: usize = 1024;
@@ -184,7 +184,10 @@ fn message_of(status: &Status) -> String {
             .trim_end()
             .to_owned();
     }
-    cut_chars(&status.message, LONGEST_MESSAGE)
+    let mut message = status.message.clone();
+    text::drop_dumps(&mut message);
+    text::fit_middle(&mut message, LONGEST_MESSAGE);
+    message
 }
 
 /// An error and its causes in one line, without repetitions.
@@ -311,5 +314,34 @@ mod tests {
             error.is_transient() && !error.message().contains("hunter2"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn a_long_message_keeps_its_cause() {
+        let said = |message: String| {
+            let status = Status {
+                message,
+                ..status(422, "Invalid")
+            };
+            ApiError::from_status(&status).message().to_owned()
+        };
+        for length in [300, 30_000] {
+            let long = "x".repeat(length);
+            assert_eq!(
+                said(format!(
+                    r#"spec: Invalid value: {{"a":"{long}"}}: field is immutable"#
+                )),
+                "spec: Invalid value: …: field is immutable"
+            );
+        }
+        let denied = said(format!(
+            "the webhook denied {}: add a label",
+            "é".repeat(3000)
+        ));
+        assert!(
+            denied.starts_with("the webhook denied é") && denied.ends_with("é: add a label"),
+            "{denied}"
+        );
+        assert!(denied.len() <= LONGEST_MESSAGE);
     }
 }

@@ -281,7 +281,7 @@ fn build(event: &NewEvent, controller: &str, instance: &str, now: Timestamp) -> 
     let about = event.regarding.name.as_deref().unwrap_or("unknown");
     let prefix = text::start(about, NAME_LIMIT).trim_end_matches(['-', '.']);
     let mut note = event.note.clone();
-    text::fit(&mut note, NOTE_LIMIT);
+    text::fit_middle(&mut note, NOTE_LIMIT);
     Event {
         metadata: ObjectMeta {
             name: Some(format!("{prefix}.{:x}", now.as_nanosecond())),

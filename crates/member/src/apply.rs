@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
-use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide, holds_data};
+use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide};
+use windlass_render::immutable::{is_immutable, with_advice};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
@@ -200,20 +200,6 @@ async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Opt
 /// How API servers report that an object no longer has the resourceVersion in a write.
 pub(crate) const MODIFIED: &str = "the object has been modified";
 
-/// How API servers report that a field is immutable.
-const IMMUTABLE: [&str; 6] = [
-    "immutable",
-    "may not be changed in an update",
-    "updates to driverName are forbidden",
-    "may not change once set",
-    "cannot change roleRef",
-    "updates to statefulset spec",
-];
-
-fn is_immutable(message: &str) -> bool {
-    IMMUTABLE.iter().any(|text| message.contains(text))
-}
-
 /// Whether the server no longer knows a kind that it knew before.
 fn is_unknown_kind(error: &ApiError) -> bool {
     matches!(error, ApiError::NotFound(message) if message.contains("could not find the requested resource"))
@@ -237,19 +223,7 @@ pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
                  manifest"
             )
         }
-        _ if is_immutable(message) && holds_data(id, &Value::Null) => format!(
-            "{message}; the hub never deletes a {} to change it; undo the change, or use another name. If you delete \
-             it on the cluster, the hub recreates it, and its data is lost",
-            id.kind
-        ),
-        _ if is_immutable(message) && id.kind == "StatefulSet" => format!(
-            "{message}; delete the object on the cluster with --cascade=orphan, which keeps its Pods and claims, and \
-             the hub will recreate it"
-        ),
-        _ if is_immutable(message) => {
-            format!("{message}; delete the object on the cluster, and the hub will recreate it")
-        }
-        _ => message.to_owned(),
+        _ => with_advice(id, message, "the hub"),
     }
 }
 

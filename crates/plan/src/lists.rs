@@ -9,7 +9,7 @@ use windlass_api::placement::{
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
-use windlass_api::text::{count, cut, cut_counted};
+use windlass_api::text::{count, cut, cut_counted, fit_middle};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
@@ -24,6 +24,8 @@ pub(crate) const LIMIT: usize = 100;
 const MESSAGE: usize = 1024;
 /// Bytes that are kept of each value, and of the path to it, if shorter messages are not enough.
 const VALUE: usize = 256;
+/// Bytes that are kept of the reason why an object can't be deleted.
+const LEFTOVER: usize = 512;
 /// Differences that are kept per object.
 const DIFFERENCES: usize = 16;
 /// Bytes that are kept of a condition's message if something must be added to it.
@@ -74,7 +76,7 @@ impl Lists<'_> {
             return None;
         }
         for failure in &mut *self.failed {
-            cut(&mut failure.condition.message, MESSAGE);
+            fit_middle(&mut failure.condition.message, MESSAGE);
         }
         if size(&self) <= BUDGET {
             return None;
@@ -136,7 +138,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
     listed
         .map(|(id, why)| {
             let mut message = why.clone();
-            cut(&mut message, VALUE);
+            fit_middle(&mut message, LEFTOVER);
             LeftoverResourcePlacement {
                 identifier: identifier_of(id),
                 message,
@@ -149,7 +151,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
 #[must_use]
 pub fn and(message: &str, more: &str) -> String {
     let mut message = message.to_owned();
-    cut(&mut message, MAX_MESSAGE_BYTES);
+    fit_middle(&mut message, MAX_MESSAGE_BYTES);
     format!("{message}; {more}")
 }
 
@@ -169,7 +171,7 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
     let last = list.find(|condition| condition.type_ != STATUS_REPORTED_BACK);
     if let Some(last) = last {
         let mut why = why.to_owned();
-        cut(&mut why, MESSAGE);
+        fit_middle(&mut why, MESSAGE);
         let more = format!(
             "the lists of objects are omitted because the API server rejected the status with them: {why}"
         );

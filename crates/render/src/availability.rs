@@ -11,7 +11,7 @@
 //! # Pods that the cluster rejects
 //!
 //! PodSecurity, a quota, a LimitRange or a webhook may reject the Pods of a workload. If the workload's status
-//! contains the reason, it is reported, cut at [`WHY_LIMIT`]:
+//! contains the reason, it is reported, in at most [`WHY_LIMIT`] bytes:
 //!
 //! | kind | reason in its status |
 //! |---|---|
@@ -146,9 +146,7 @@ pub(crate) fn refused(live: &DynamicObject) -> Option<String> {
 }
 
 fn cut(text: &str) -> String {
-    let mut text = text.to_owned();
-    text::cut(&mut text, WHY_LIMIT);
-    text
+    text::shortened(text, WHY_LIMIT)
 }
 
 pub(crate) fn number(live: &DynamicObject, pointer: &str) -> i64 {

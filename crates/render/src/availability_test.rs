@@ -85,7 +85,7 @@ fn refused_pods() {
         (
             "Deployment",
             deployment(0, json!([failure("True", &long)])),
-            says(&format!("{}…", &long[..WHY_LIMIT])),
+            says(&format!("{0}…{0}", "é".repeat(255))),
         ),
         (
             "ReplicaSet",

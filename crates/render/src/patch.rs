@@ -1,5 +1,7 @@
 //! Applies JSON patches to one manifest.
 
+mod slash;
+
 use json_patch::jsonptr::{Pointer, PointerBuf};
 use json_patch::{AddOperation, PatchOperation, RemoveOperation, ReplaceOperation};
 use serde_json::Value;
@@ -62,8 +64,10 @@ fn apply(
     patch: &JsonPatchOverride,
     object: &mut Value,
 ) -> Result<(), String> {
-    let path = PointerBuf::parse(patch.path.as_str())
-        .map_err(|_| "this is not a JSON pointer: start it with /, and write ~ as ~0".to_owned())?;
+    let path = PointerBuf::parse(patch.path.as_str()).map_err(|_| {
+        "this is not a JSON pointer: start it with /, and in a key, write ~ as ~0 and / as ~1"
+            .to_owned()
+    })?;
     if let Some(why) = out_of_bounds(&path) {
         return Err(why);
     }
@@ -84,7 +88,8 @@ fn apply(
     };
     let guard = scope::PatchGuard::before(view, source, object);
     if json_patch::patch_unsafe(object, std::slice::from_ref(&op)).is_err() {
-        return Err(explain(&path, patch.op, object));
+        let why = slash::advice(&path, patch.op, object);
+        return Err(why.unwrap_or_else(|| explain(&path, patch.op, object)));
     }
     guard.after(object)
 }

@@ -47,7 +47,7 @@ impl NewCondition<'_> {
             None => time(since.min(now)),
         };
         let mut message = self.message;
-        message.truncate(text::start(&message, MESSAGE_LIMIT).len());
+        text::fit_middle(&mut message, MESSAGE_LIMIT);
         Condition {
             type_: self.type_.to_owned(),
             status: self.status.as_str().to_owned(),
@@ -167,7 +167,8 @@ mod tests {
     #[test]
     fn a_message_is_cut_at_what_the_api_accepts() {
         let built = ready(Status::True, &format!("x{}", "é".repeat(20_000))).build(&[], at(1));
-        assert_eq!(built.message.len(), MESSAGE_LIMIT - 1);
+        assert_eq!(built.message.len(), MESSAGE_LIMIT);
+        assert!(built.message.starts_with("xé") && built.message.ends_with("éé"));
     }
 
     proptest! {

@@ -17,6 +17,7 @@ mod fleets;
 mod health;
 mod lifecycle;
 mod member;
+mod messages;
 mod namespaced;
 mod observe;
 mod override_admission;
@@ -42,6 +43,7 @@ fn main() -> std::process::ExitCode {
         health::tests(),
         lifecycle::tests(),
         member::tests(),
+        messages::tests(),
         namespaced::tests(),
         observe::tests(),
         override_admission::tests(),

@@ -3,14 +3,14 @@
 
 use jiff::Timestamp;
 use serde::Deserialize;
-use windlass_api::text::cut_chars;
+use windlass_api::text::shortened;
 
 use crate::failure::Failure;
 use crate::http::{self, Answer};
 
 /// Most of an error's body that is read.
 const MOST: usize = 64 << 10;
-/// Most characters of it that are shown.
+/// Most bytes of it that are shown.
 const SHOWN: usize = 200;
 /// Shorter texts are not looked for: hiding them would hide half of every message.
 const SHORTEST_SECRET: usize = 4;
@@ -102,7 +102,7 @@ fn detailed(
 /// A server's message as one short line, for a condition.
 fn one_line(text: &str) -> String {
     let plain = text.replace(char::is_control, " ");
-    cut_chars(&plain, SHOWN).trim().to_owned()
+    shortened(&plain, SHOWN).trim().to_owned()
 }
 
 #[cfg(test)]
@@ -154,7 +154,10 @@ mod tests {
         let mut secrets = Secrets::default();
         secrets.add("hunter22");
         secrets.add("ok");
-        let detail = format!("no\r\n\u{7}hunter22 is not ok {}", "é".repeat(300));
+        let detail = format!(
+            "no\r\n\u{7}hunter22 is not ok {}",
+            "é".repeat(300) + ": ask for access"
+        );
         let body = json!({"errors": [{"code": "DENIED", "message": detail}]});
         let base = Failure::of_status(403, None, "x".to_owned()).unwrap();
         let text = detailed(base, None, body.to_string().as_bytes(), &secrets).to_string();
@@ -162,7 +165,10 @@ mod tests {
             text.starts_with("x: DENIED: no   (hidden) is not ok é"),
             "{text}"
         );
-        assert!(text.ends_with("é…"), "{text}");
-        assert_eq!(text.chars().count(), "x: ".len() + SHOWN + 1);
+        assert!(
+            text.contains("é…é") && text.ends_with("é: ask for access"),
+            "{text}"
+        );
+        assert!(text.len() <= "x: ".len() + SHOWN, "{text}");
     }
 }

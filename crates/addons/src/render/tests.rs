@@ -68,7 +68,7 @@ fn what_helm_would_misread_is_refused() {
 #[test]
 fn messages_are_cut_between_characters() {
     let error = RenderError::new(RenderFault::ChartRejected, "ж".repeat(2000));
-    assert!(error.message.len() <= 1024 && error.message.ends_with("ж…"));
+    assert!(error.message.len() <= 1024 && error.message.contains("ж…ж"));
 }
 
 #[test]

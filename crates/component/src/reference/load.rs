@@ -327,17 +327,40 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
             message = message.replace(text, HIDDEN);
         }
     }
-    // The message may be truncated in the middle of a value.
-    let Some(cut) = message.strip_suffix(HIDDEN) else {
-        return message;
-    };
-    let rest = texts.iter().filter_map(|text| {
-        let ends = text.char_indices().map(|(at, _)| at).skip(SHORTEST_SECRET);
-        let ends = ends.take_while(|end| *end <= cut.len());
-        ends.filter(|end| cut.ends_with(&text[..*end])).last()
+    // A cut may leave the start of a value before its mark, and the end of a value after it.
+    let pieces: Vec<&str> = message.split(HIDDEN).collect();
+    let kept = pieces.iter().enumerate().map(|(at, piece)| {
+        let start = if at > 0 {
+            leading_end(piece, &texts)
+        } else {
+            0
+        };
+        let end = if at + 1 < pieces.len() {
+            trailing_start(piece, &texts)
+        } else {
+            0
+        };
+        piece.get(start..piece.len() - end).unwrap_or_default()
     });
-    let hidden = rest.max().unwrap_or(0);
-    format!("{}{HIDDEN}", &cut[..cut.len() - hidden])
+    kept.collect::<Vec<_>>().join(HIDDEN)
+}
+
+/// The length of the longest start of a value with which a piece of a message ends.
+fn trailing_start(piece: &str, values: &[String]) -> usize {
+    let is_start = |length: &usize| {
+        let part = piece.get(piece.len() - length..);
+        part.is_some_and(|part| values.iter().any(|value| value.starts_with(part)))
+    };
+    (SHORTEST_SECRET..=piece.len()).rfind(is_start).unwrap_or(0)
+}
+
+/// The length of the longest end of a value with which a piece of a message starts.
+fn leading_end(piece: &str, values: &[String]) -> usize {
+    let is_end = |length: &usize| {
+        let part = piece.get(..*length);
+        part.is_some_and(|part| values.iter().any(|value| value.ends_with(part)))
+    };
+    (SHORTEST_SECRET..=piece.len()).rfind(is_end).unwrap_or(0)
 }
 
 /// The forms of a value in a message: verbatim, escaped, in base64, or a single line.
@@ -510,6 +533,7 @@ mod tests {
         let pem = "-----BEGIN KEY-----\nMIIEpAIBAAKCAQEA\n-----END KEY-----\n";
         let long = "x1y2".repeat(500);
         let cut = format!("invalid: {}…", &long[..100]);
+        let hollow = format!("invalid: {}…{}: too long", &long[..101], &long[1902..]);
         let rows = [
             // Several values, one of which is a part of another.
             (
@@ -528,6 +552,7 @@ mod tests {
             (&["s3cr3t"], "data: czNjcjN0", "data: …"),
             // Cut off in the middle.
             (&[&*long], &cut, "invalid: …"),
+            (&[&*long], &hollow, "invalid: …: too long"),
             (&["s3cr3t"], "nothing of it…", "nothing of it…"),
             // A word.
             (&["yes"], "yes, it is invalid", "yes, it is invalid"),

@@ -18,7 +18,7 @@ use crate::removal::{self, Fate};
 const EXPLAINED: usize = 10;
 /// How many further clusters it names. The length of a condition's message is limited.
 const NAMED: usize = 100;
-/// Characters of what one cluster waits for.
+/// Bytes of what one cluster waits for.
 const LONGEST: usize = 600;
 
 /// The notes about removals; none if there is no removal.
@@ -73,7 +73,7 @@ fn removed(picture: &Picture) -> Vec<&Binding> {
 fn progress(picture: &Picture, binding: &Binding) -> String {
     let cluster = &binding.spec.target_cluster;
     match wait_reason(binding) {
-        Some(reason) => text::cut_chars(reason, LONGEST),
+        Some(reason) => text::shortened(reason, LONGEST),
         None if picture.unreachable.contains(cluster) => unreachable(cluster),
         None => "removing".to_owned(),
     }

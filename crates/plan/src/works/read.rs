@@ -28,10 +28,12 @@ use windlass_api::placement::{
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
 use windlass_api::text;
 use windlass_render::differences::redact;
+use windlass_render::immutable::with_advice;
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;
 use super::plan::envelope_of;
+use crate::identifier::id_of;
 use crate::lists;
 use crate::lists::{LIMIT, Lists, Omitted};
 
@@ -381,9 +383,14 @@ fn failed(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePlacement> {
         let condition = stages.iter().find_map(|stage| {
             find(&manifest.conditions, stage.as_str()).filter(|c| status(c) == Status::False)
         })?;
+        let mut condition = condition.clone();
+        text::drop_dumps(&mut condition.message);
+        if condition.type_ == Stage::Applied.as_str() {
+            condition.message = with_advice(&id_of(&identifier), &condition.message, "the agent");
+        }
         Some(FailedResourcePlacement {
             identifier,
-            condition: condition.clone(),
+            condition,
         })
     })
 }

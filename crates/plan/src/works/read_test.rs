@@ -289,3 +289,19 @@ fn what_has_not_changed_keeps_the_time_at_which_it_was_seen() {
         }
     }
 }
+
+#[test]
+fn an_agents_message_loses_its_dump_and_gains_advice() {
+    let mut job = object("migrate", "Applied", "False", "ManifestApplyFailed");
+    job["identifier"]["group"] = json!("batch");
+    job["identifier"]["kind"] = json!("Job");
+    let template = json!({"command": "x".repeat(40_000)});
+    job["conditions"][0]["message"] = json!(format!(
+        "spec.template: Invalid value: {template}: field is immutable"
+    ));
+    let reading = read_all(&[work("w", &[NOT_APPLIED], &json!([job]))], false);
+    let expected = "spec.template: Invalid value: …: field is immutable; give the Job a new name, or delete it on the \
+                    cluster, and the agent will recreate it";
+    assert_eq!(reading.failed[0].condition.message, expected);
+    assert!(reading.conditions[0].3.ends_with(expected));
+}

@@ -309,6 +309,12 @@ fn a_bad_patch_is_named_in_full() {
         ),
         (
             "add",
+            "/metadata/labels/example.com/team",
+            "write the / in the key \"example.com/team\" as ~1: /metadata/labels/example.com~1team; also, the object has no \
+         /metadata/labels; add it first, with its content",
+        ),
+        (
+            "add",
             "/data/list/5",
             "/data/list is a list of 1 item and has no position \"5\"",
         ),
@@ -325,12 +331,12 @@ fn a_bad_patch_is_named_in_full() {
         (
             "add",
             "data",
-            "this is not a JSON pointer: start it with /, and write ~ as ~0",
+            "this is not a JSON pointer: start it with /, and in a key, write ~ as ~0 and / as ~1",
         ),
         (
             "add",
             "/data/~2",
-            "this is not a JSON pointer: start it with /, and write ~ as ~0",
+            "this is not a JSON pointer: start it with /, and in a key, write ~ as ~0 and / as ~1",
         ),
         (
             "add",

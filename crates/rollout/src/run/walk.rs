@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::raw::stored_size;
 use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
+use windlass_api::text;
 use windlass_status::ready::Readiness;
 
 use super::stamp::{self, Stamp};
@@ -447,18 +449,16 @@ fn skip(walk: &Walk<'_>, cluster: &mut ClusterStatus, reason: RunReason, message
     );
 }
 
-/// Shortens a text to that many bytes in JSON.
-fn short(text: &str, longest: usize) -> String {
-    let mut taken = 0;
-    for (at, letter) in text.char_indices() {
-        taken += match letter {
-            '"' | '\\' => 2,
-            letter if letter.is_control() => 6,
-            letter => letter.len_utf8(),
-        };
-        if taken > longest {
-            return format!("{}…", &text[..at]);
+/// Removes the middle of a text, so that it has at most that many bytes in JSON.
+fn short(why: &str, longest: usize) -> String {
+    let mut bytes = longest;
+    loop {
+        let shortened = text::shortened(why, bytes);
+        let over = (stored_size(&shortened) - r#""""#.len()).saturating_sub(longest);
+        if over == 0 || bytes == 0 {
+            return shortened;
         }
+        // An escaped character takes up to 6 bytes.
+        bytes = bytes.min(why.len()).saturating_sub(over.div_ceil(6));
     }
-    text.to_owned()
 }

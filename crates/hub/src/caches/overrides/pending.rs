@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::ObjectKey;
-use windlass_api::text::start_chars;
+use windlass_api::text::shortened;
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::kind::Kind;
 use windlass_plan::overrides::missing::Missing;
@@ -16,12 +16,12 @@ use windlass_plan::overrides::missing::StoreFailure;
 
 use super::Overrides;
 
-/// Maximum number of characters that are repeated from the server's message, because it may quote user input.
+/// Maximum number of bytes that are repeated from the server's message, because it may quote user input.
 const MESSAGE_LIMIT: usize = 300;
 
 /// Why a version could not be stored.
 fn classify(error: &ApiError) -> StoreFailure {
-    let message = start_chars(error.message(), MESSAGE_LIMIT).to_owned();
+    let message = shortened(error.message(), MESSAGE_LIMIT);
     match error {
         ApiError::Rejected(_) => StoreFailure::Refused(message),
         _ => StoreFailure::ForNow(message),

@@ -348,11 +348,11 @@ fn a_cluster_that_leaves_has_not_failed() {
 }
 
 #[test]
-fn a_long_message_is_cut() {
+fn a_long_message_loses_its_middle() {
     let mut fleet = Fleet::new(&[("a", 1, with(&json!({"maxFailures": 0})))]).begun();
     fleet.pass();
     fleet.fails("a1", &"ä".repeat(400));
     fleet.pass();
     let text = message(fleet.cluster("a1").conditions.as_ref(), Succeeded);
-    assert_eq!(text, format!("{}…", "ä".repeat(128)));
+    assert_eq!(text, format!("{0}…{0}", "ä".repeat(63)));
 }

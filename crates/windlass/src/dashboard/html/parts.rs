@@ -12,9 +12,9 @@ use crate::dashboard::route::{Page, Route, Tab};
 
 /// The number of colours for versions in the stylesheet.
 const COLOURS: u64 = 5;
-/// Characters of a message in a list.
-const BRIEF: usize = 200;
-/// Characters of any other message.
+/// Bytes of a message in a list.
+const BRIEF: usize = 400;
+/// Bytes of any other message.
 const LONG: usize = 2000;
 
 impl Render for Route {
@@ -45,11 +45,11 @@ pub fn toned(tone: Tone, text: impl Render) -> Markup {
 }
 
 pub fn brief(message: &str) -> String {
-    text::cut_chars(message, BRIEF)
+    text::shortened(message, BRIEF)
 }
 
 pub fn long(message: &str) -> String {
-    text::cut_chars(message, LONG)
+    text::shortened(message, LONG)
 }
 
 /// The script shows this as a relative time, so that a page does not change just because time passes.

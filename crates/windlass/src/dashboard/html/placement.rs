@@ -21,7 +21,7 @@ use crate::status::clock::Ends;
 
 /// Failed objects that are listed; each cluster's own page has all of its objects.
 const FAILURES: usize = 10;
-/// Characters of their messages; each object's own page has more.
+/// Bytes of their messages; each object's own page has more.
 const FAILURE_LENGTH: usize = 600;
 /// Update runs that are listed.
 const RUNS: usize = 3;
@@ -162,7 +162,7 @@ fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
                             th scope="row" { (link(cluster, &failed.identifier)) }
                             td { (cluster_link(cluster)) }
                             td { (object::failure(failed)) }
-                            td { (text::cut_chars(&failed.condition.message, FAILURE_LENGTH)) }
+                            td { (text::shortened(&failed.condition.message, FAILURE_LENGTH)) }
                         }
                     }
                 }))

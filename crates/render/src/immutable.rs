@@ -1,0 +1,92 @@
+//! What to do if a cluster refuses to change a field.
+
+use serde_json::Value;
+
+use crate::deletion::holds_data;
+use crate::manifest::ManifestId;
+
+/// How API servers report that a field is immutable.
+const IMMUTABLE: [&str; 6] = [
+    "immutable",
+    "may not be changed in an update",
+    "updates to driverName are forbidden",
+    "may not change once set",
+    "cannot change roleRef",
+    "updates to statefulset spec",
+];
+
+/// Whether an API server's message says that a field can't be changed.
+#[must_use]
+pub fn is_immutable(message: &str) -> bool {
+    IMMUTABLE.iter().any(|text| message.contains(text))
+}
+
+/// An API server's message, with the next step if it is about an immutable field. `applier` is "the hub" or "the
+/// agent".
+#[must_use]
+pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
+    if !is_immutable(message) {
+        return message.to_owned();
+    }
+    let advice = match (id.group.as_str(), id.kind.as_str()) {
+        (_, kind) if holds_data(id, &Value::Null) => format!(
+            "{applier} never deletes a {kind} to change it; undo the change, or use another name. If you delete it on \
+             the cluster, {applier} recreates it, and its data is lost"
+        ),
+        (_, "StatefulSet") => format!(
+            "delete the object on the cluster with --cascade=orphan, which keeps its Pods and claims, and {applier} \
+             will recreate it"
+        ),
+        ("batch", "Job") => format!(
+            "give the Job a new name, or delete it on the cluster, and {applier} will recreate it"
+        ),
+        _ => format!("delete the object on the cluster, and {applier} will recreate it"),
+    };
+    format!("{message}; {advice}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advice_depends_on_the_kind() {
+        for (group, kind, advice) in [
+            (
+                "batch",
+                "Job",
+                "give the Job a new name, or delete it on the cluster, and the agent will",
+            ),
+            (
+                "example.com",
+                "Job",
+                "delete the object on the cluster, and the agent will",
+            ),
+            (
+                "apps",
+                "StatefulSet",
+                "delete the object on the cluster with --cascade=orphan",
+            ),
+            (
+                "",
+                "PersistentVolumeClaim",
+                "the agent never deletes a PersistentVolumeClaim",
+            ),
+        ] {
+            let id = ManifestId {
+                group: group.into(),
+                kind: kind.into(),
+                ..Default::default()
+            };
+            let said = with_advice(&id, "field is immutable", "the agent");
+            assert!(
+                said.starts_with(&format!("field is immutable; {advice}")),
+                "{said}"
+            );
+            assert_eq!(
+                with_advice(&id, "quota exceeded", "the agent"),
+                "quota exceeded"
+            );
+        }
+    }
+}
