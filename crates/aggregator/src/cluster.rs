@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | none that counts | none | RolloutStarted Unknown |
 //! | refers to no snapshot | none | a fresh RolloutStarted False is copied, otherwise RolloutStarted Unknown |
-//! | refers to a snapshot | that of the snapshot | copied in order while fresh and True; the first other one is the last |
+//! | refers to a snapshot | the one that the cluster runs | copied in order while fresh and True; the first other one is the last |
 //!
 //! This applies to both strategies, also to a snapshot that is not the latest. [`StatusForm::KubeFleet`] differs.
 
@@ -31,10 +31,12 @@ pub struct Cluster<'a> {
     pub name: &'a str,
     /// The entry in the status.
     pub entry: PerClusterPlacementStatus,
-    /// Index of its snapshot.
+    /// Index of the snapshot that it runs.
     pub index: Option<&'a str>,
-    /// Name of its snapshot.
+    /// Name of that snapshot.
     pub snapshot: Option<&'a str>,
+    /// Name of the snapshot that its binding asks for.
+    pub wanted: Option<&'a str>,
     /// Its state relative to the latest desired state.
     pub target: Target,
     statuses: [Option<Status>; 6],
@@ -109,10 +111,10 @@ pub fn selected<'a>(
         builder.awaits_change();
     }
     builder.entry.conditions = Some(builder.conditions);
-    let snapshot = binding
+    let wanted = binding
         .map(|found| found.binding.spec.resource_snapshot_name.as_str())
         .filter(|snapshot| !snapshot.is_empty());
-    let index = snapshot
+    let index = wanted
         .and(binding)
         .and_then(|found| found.snapshot_index)
         .filter(|index| !index.is_empty());
@@ -122,7 +124,10 @@ pub fn selected<'a>(
         name,
         entry: builder.entry,
         index,
-        snapshot,
+        snapshot: binding
+            .zip(index)
+            .map(|(found, index)| snapshot_with(found.binding, index)),
+        wanted,
         target,
         statuses: builder.statuses,
     }
@@ -146,6 +151,20 @@ pub fn unfilled(
         conditions: Some(vec![scheduled.build(previous_conditions(previous), now)]),
         ..PerClusterPlacementStatus::default()
     }
+}
+
+/// Name of the snapshot with that index: the one that a binding asks for, or else the one in its status.
+fn snapshot_with<'a>(binding: &'a Binding, index: &str) -> &'a str {
+    let wanted = binding.spec.resource_snapshot_name.as_str();
+    let before_index = wanted
+        .strip_suffix("-snapshot")
+        .and_then(|rest| rest.strip_suffix(index));
+    if before_index.is_some_and(|rest| rest.ends_with('-')) {
+        return wanted;
+    }
+    let status = binding.status.as_ref();
+    let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
+    runs.unwrap_or(wanted)
 }
 
 fn previous_conditions(previous: Option<&PerClusterPlacementStatus>) -> &[Condition] {

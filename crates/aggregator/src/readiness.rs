@@ -12,7 +12,7 @@
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
-use windlass_api::conditions::{BindingReason, Reason, Status};
+use windlass_api::conditions::{BindingReason, Reason, Stage, Status};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::text;
@@ -185,15 +185,20 @@ pub fn clear(status: &mut PlacementStatus) {
 #[must_use]
 pub fn timed_out(status: &PlacementStatus, counts: impl Fn(&str) -> bool) -> Option<Readiness> {
     let number = |index: &Option<String>| index.as_ref()?.parse::<u64>().ok();
-    let entries = status.placement_statuses.iter().flatten();
+    let mut entries = status.placement_statuses.iter().flatten();
     // During an update run, the clusters have different versions, and the placement has no index.
     let indexes = entries
         .clone()
         .filter_map(|entry| number(&entry.observed_resource_index));
     let newest = number(&status.observed_resource_index).or_else(|| indexes.max());
-    let mut current = entries.filter(|entry| number(&entry.observed_resource_index) == newest);
-    current.find_map(|entry| {
+    entries.find_map(|entry| {
         let late = entry.conditions.iter().flatten().find(|c| is_timeout(c))?;
+        // A cluster that the new version never reached still shows its old index.
+        let has_reported =
+            late.type_ == Stage::Available.as_str() || entry.failed_placements.is_some();
+        if has_reported && number(&entry.observed_resource_index) != newest {
+            return None;
+        }
         let cluster = entry.cluster_name.as_deref().filter(|name| counts(name))?;
         let message = format!("Cluster {cluster}: {}", late.message);
         Some(Readiness::new(State::Stalled, TIMEOUT, &message))

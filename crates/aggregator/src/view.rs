@@ -140,7 +140,7 @@ pub struct BindingView<'a> {
     pub binding: &'a Binding,
     /// Digest of what its spec asks for; none if that is unknown.
     pub desired_digest: Option<Digest>,
-    /// Index of the snapshot in its spec; none if there is none, or if the snapshot no longer exists.
+    /// Index of the snapshot that its cluster runs; none if it runs none. Its spec may ask for another one.
     pub snapshot_index: Option<&'a str>,
     /// Whether the latest policy snapshot selected it.
     pub current_policy: bool,

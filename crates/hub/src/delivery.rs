@@ -13,6 +13,7 @@ mod migrate;
 mod pull;
 mod remove;
 mod retain;
+mod running;
 mod send;
 
 use std::collections::BTreeMap;

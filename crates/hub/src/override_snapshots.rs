@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kube::{Resource, ResourceExt};
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::overrides::plan::{Facts, Fate, plan};
 use windlass_plan::owner::named_by;
@@ -137,7 +137,15 @@ impl OverrideActor {
             let bindings = self.world.bindings.list();
             let named = bindings.iter().flat_map(|binding| named_by(&binding.spec));
             let index = index.max(newest::beyond(key, named));
-            let new = newest::snapshot(of, newest::free(of, cache, index));
+            let mut index = newest::free(of, cache, index);
+            // A rollback would take a new snapshot for the lost one that a run names.
+            let snapshot = |index| {
+                ObjectKey::namespaced(&key.namespace, names::override_snapshot(&key.name, index))
+            };
+            while self.world.runs.name_override(&snapshot(index)) {
+                index = newest::free(of, cache, index + 1);
+            }
+            let new = newest::snapshot(of, index);
             cache.observe(self.writer.create(&new).await?);
             self.due.note(key);
         }

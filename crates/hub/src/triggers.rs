@@ -394,8 +394,12 @@ impl caches::runs::Triggers for Triggers {
             // Something that is no longer used may be deleted.
             if change
                 .new
-                .as_deref()
-                .is_none_or(windlass_rollout::run::is_over)
+                .as_ref()
+                .and_then(|new| new.metadata.uid.as_ref())
+                != change
+                    .old
+                    .as_ref()
+                    .and_then(|old| old.metadata.uid.as_ref())
             {
                 let unused = needs(&change.old);
                 for parent in unused.iter().filter_map(parent_of_named) {

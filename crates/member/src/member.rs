@@ -17,7 +17,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Discovery, Gate, Writer};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::{Parent, whose};
-use windlass_render::revision::Record;
+use windlass_render::revision::{Record, Revision};
 
 use crate::applier::Applier;
 use crate::causes::Causes;
@@ -127,6 +127,17 @@ impl Member {
     pub fn has_applied(&self, work: &str, digest: &str) -> bool {
         let work = self.works.get(&ObjectKey::cluster(work));
         work.is_some_and(|work| Record::of(&work).digest.as_deref() == Some(digest))
+    }
+
+    /// The version of the placement with that UID that was applied completely, according to the cache.
+    #[must_use]
+    pub fn applied_revision(&self, parent: &Parent, uid: &str) -> Option<Revision> {
+        let names = [parent.usual_name(), parent.hashed_name()];
+        names.into_iter().find_map(|name| {
+            let record = Record::of(&*self.works.get(&ObjectKey::cluster(name))?);
+            let revision = record.digest.and(record.revision);
+            revision.filter(|revision| revision.placement_uid == uid)
+        })
     }
 
     /// When the cluster last answered a delivery or a removal; none before the first time.

@@ -1,5 +1,7 @@
 //! `windlass rollback`: the update run that brings an earlier version of a placement back to its clusters.
 
+mod overrides;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube::api::{ListParams, PartialObjectMeta};
@@ -14,9 +16,11 @@ use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, Updat
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::placement::history::{History, OVERRIDES_BEFORE};
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 
+use self::overrides::Goal;
 use crate::cli::{Failure, api_failure, print_line};
 use crate::run::{At, has_ended, is_under_way};
 
@@ -33,13 +37,16 @@ pub struct Args {
     placement: String,
     #[command(flatten)]
     at: At,
-    /// Index of the resource snapshot to go back to. Default: the newest older version that has already run on a
-    /// cluster.
+    /// Index of the resource snapshot to go back to. Default: the version that the clusters ran before, also if
+    /// only overrides have changed since.
     #[arg(long)]
     to: Option<u64>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.
     #[arg(long)]
     strategy: Option<String>,
+    /// Apply the current overrides to the earlier version. Default: the overrides that the clusters ran with it.
+    #[arg(long)]
+    current_overrides: bool,
 }
 
 /// Which placement goes back, and how. What is not set has the default of [`Args`].
@@ -47,6 +54,7 @@ pub struct Request {
     pub placement: ObjectKey,
     pub to: Option<u64>,
     pub strategy: Option<String>,
+    pub current_overrides: bool,
 }
 
 /// What a rollback takes.
@@ -64,6 +72,10 @@ pub struct Rollback {
     pub to: u64,
     /// Runs in progress that it takes over from.
     pub ends: Vec<String>,
+    /// The run whose change of overrides it undoes, if the index stays.
+    pub undoes: Option<String>,
+    /// What does not go back.
+    pub warning: Option<String>,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -72,6 +84,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         placement: ObjectKey::namespaced(&args.at.namespace, args.placement),
         to: args.to,
         strategy: args.strategy,
+        current_overrides: args.current_overrides,
     };
     let flags = args.at.flags();
     let follow = |name: &str| format!("To follow it: windlass run watch {name}{flags}");
@@ -80,6 +93,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         from,
         to,
         ends,
+        undoes,
+        warning,
     } = match plan(&hub, &request).await? {
         Plan::Create(rollback) => *rollback,
         Plan::UnderWay(name, index) => {
@@ -90,6 +105,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             return Ok(());
         }
     };
+    if let Some(warning) = warning {
+        print_line(&warning);
+    }
     create(&hub, &run).await?;
     for other in ends {
         print_line(&format!(
@@ -97,8 +115,12 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         ));
     }
     let name = run.name_any();
+    let way = match undoes {
+        Some(undone) => format!("to the overrides that index {to} had before {undone}"),
+        None => format!("from index {from} to {to}"),
+    };
     print_line(&format!(
-        "{} {name} rolls placement {} back from index {from} to {to}, with strategy {}\n{}",
+        "{} {name} rolls placement {} back {way}, with strategy {}\n{}",
         run.kind_text(),
         request.placement,
         run.spec.staged_rollout_strategy_name,
@@ -114,10 +136,26 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
     require_external(&placement)?;
     let runs = runs(hub, key).await?;
     let indexes = indexes(hub, key).await?;
-    let running = running(hub, key).await?;
-    let ran = ran(&key.name, &runs, &running);
-    let index = target(&key.name, request.to, &indexes, &running, &ran)?;
-    if let Some(same) = runs.iter().find(|run| goes_to(run, index)) {
+    let bindings = bindings(hub, key).await?;
+    let running = running(&key.name, &bindings);
+    let history = History::of(
+        &placement,
+        runs.iter().collect(),
+        &Vec::from_iter(&bindings),
+    );
+    let undone = override_change(request, &history, &running);
+    let (index, before) = if let Some((index, run)) = undone {
+        (index, Some(run))
+    } else {
+        let mut ran = ran(&key.name, &runs, &running);
+        ran.retain(|index| !history.has_only_failed(*index));
+        let index = target(&key.name, request.to, &indexes, &running, &ran)?;
+        (index, history.run_after(index))
+    };
+    let undoes = undone.map(|(_, run)| run);
+    let is_same =
+        |run: &&UpdateRun| goes_to(run, index) && has_same_overrides(run, request, undoes);
+    if let Some(same) = runs.iter().find(is_same) {
         return Ok(Plan::UnderWay(same.name_any(), index));
     }
     let strategy = strategy(request, &runs)?;
@@ -129,14 +167,47 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
         state: Some(RunState::Run),
         ..like_the_last(&runs)
     };
+    let name = name(&placement, index, &runs);
+    let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
+    let mut warning = None;
+    if !request.current_overrides {
+        warning = overrides::check(hub, &history, &bindings, &Goal { index, before }).await?;
+        let annotation = (
+            OVERRIDES_BEFORE.to_owned(),
+            before.unwrap_or(&name).to_owned(),
+        );
+        run.annotations_mut().extend([annotation]);
+    }
     let had: Vec<String> = running.iter().map(u64::to_string).collect();
     let under_way = runs.iter().filter(|run| is_under_way(run));
     Ok(Plan::Create(Box::new(Rollback {
-        run: UpdateRun::new(&name(&placement, index, &runs), spec).within(&key.namespace),
+        run,
         from: had.join(", "),
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),
+        undoes: undoes.map(str::to_owned),
+        warning,
     })))
+}
+
+/// The index that stays and the run to undo, if the last change was only one of overrides.
+fn override_change<'a>(
+    request: &Request,
+    history: &History<'a>,
+    running: &BTreeSet<u64>,
+) -> Option<(u64, &'a str)> {
+    let index = *running
+        .last()
+        .filter(|_| request.to.is_none() && !request.current_overrides)?;
+    Some((index, history.override_change(index)?))
+}
+
+/// Whether a run to the same index also brings the overrides that the request asks for.
+fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) -> bool {
+    match run.annotations().get(OVERRIDES_BEFORE) {
+        Some(before) => !request.current_overrides && undoes.is_none_or(|undone| undone == before),
+        None => request.current_overrides,
+    }
 }
 
 async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
@@ -163,8 +234,8 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
         RolloutStrategyType::External => Ok(()),
         RolloutStrategyType::RollingUpdate => Err(format!(
             "placement {} uses RollingUpdate: its clusters follow the resources on the hub. To go back, apply the \
-             earlier manifests on the hub, which then rolls them out. Rollbacks by index work only if \
-             spec.strategy.type is External",
+             earlier manifests and overrides on the hub, which then rolls them out. Rollbacks by index work only \
+             if spec.strategy.type is External",
             ObjectKey::of(placement)
         )
         .into()),
@@ -224,20 +295,23 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
     whole.map(|(index, _)| index).collect()
 }
 
-/// Indexes that clusters of the placement are to run.
-async fn running(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
+async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
     let (api, of) = owned::<Binding>(hub, key).await?;
     let list = api.list(&of).await;
     let list = list
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the bindings", &error))?;
-    let bound = list
-        .items
+    Ok(list.items)
+}
+
+/// Indexes that clusters of the placement are to run.
+fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
+    let bound = bindings
         .iter()
         .filter(|binding| binding.spec.state != BindingState::Unscheduled);
-    Ok(bound
-        .filter_map(|binding| index_of(&key.name, &binding.spec.resource_snapshot_name))
-        .collect())
+    bound
+        .filter_map(|binding| index_of(placement, &binding.spec.resource_snapshot_name))
+        .collect()
 }
 
 /// Indexes that are known to have run on a cluster: by what clusters are to run, and by what runs say that they
@@ -394,6 +468,7 @@ pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     let kind = ApiResource::erase::<UpdateRun>(&scope);
     let mut object = kube::core::DynamicObject::new(&new.name_any(), &kind);
     object.metadata.namespace = new.metadata.namespace.clone();
+    object.metadata.annotations = new.metadata.annotations.clone();
     object.data = serde_json::json!({ "spec": new.spec });
     match hub.create_dyn(&kind, &object).await {
         // Somebody did the same at the same moment.
@@ -403,186 +478,4 @@ pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    fn placement(name: &str, strategy: &serde_json::Value) -> Placement {
-        serde_json::from_value(json!({
-            "metadata": { "name": name, "uid": "p" },
-            "spec": { "resourceSelectors": [], "strategy": strategy },
-        }))
-        .unwrap()
-    }
-
-    fn run_of(index: Option<&str>, state: &str, uid: &str) -> UpdateRun {
-        serde_json::from_value(json!({
-            "metadata": { "name": uid, "uid": uid },
-            "spec": { "placementName": "web", "stagedRolloutStrategyName": "s",
-                      "resourceSnapshotIndex": index, "state": state },
-        }))
-        .unwrap()
-    }
-
-    #[test]
-    fn where_to_go_back_to() {
-        type Row = (
-            Option<u64>,
-            &'static [u64],
-            &'static [u64],
-            &'static [u64],
-            Result<u64, &'static str>,
-        );
-        // What is asked for, what is there, what the clusters run, what is known to have run.
-        let rows: [Row; 10] = [
-            (None, &[1, 2, 3], &[3], &[1, 2, 3], Ok(2)),
-            (None, &[1, 3, 5], &[5], &[3, 5], Ok(3)),
-            // 4 was applied and fixed before any run: nobody wants it back.
-            (None, &[3, 4, 5], &[5], &[3, 5], Ok(3)),
-            // A rollout that is half done goes back to where it came from.
-            (None, &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
-            (
-                None,
-                &[2, 3, 4],
-                &[3],
-                &[3],
-                Err("is known to have run on a cluster; choose one with --to; available: 2, 3, 4"),
-            ),
-            (
-                None,
-                &[0, 1],
-                &[],
-                &[],
-                Err("placement web has not been deployed to any cluster"),
-            ),
-            (Some(1), &[1, 2, 3], &[3], &[3], Ok(1)),
-            (
-                Some(7),
-                &[1, 3],
-                &[3],
-                &[3],
-                Err("no resource snapshot with index 7; available: 1, 3"),
-            ),
-            (Some(3), &[1, 3], &[3], &[3], Err("already run index 3")),
-            (Some(2), &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
-        ];
-        for (to, there, running, ran, expected) in rows {
-            let set = |list: &[u64]| list.iter().copied().collect();
-            let found = target("web", to, &set(there), &set(running), &set(ran));
-            let found = found.map_err(|error| error.to_string());
-            match expected {
-                Ok(index) => assert_eq!(found, Ok(index)),
-                Err(text) => assert!(found.as_ref().is_err_and(|e| e.contains(text)), "{found:?}"),
-            }
-        }
-    }
-
-    #[test]
-    fn what_has_run_is_what_runs_have_begun_with_and_clusters_had() {
-        let run = |used: &str, started: bool, had: Option<&str>| -> UpdateRun {
-            let mut run = run_of(None, "Run", used);
-            let status = if started { "True" } else { "False" };
-            run.status = serde_json::from_value(json!({
-                "resourceSnapshotIndexUsed": used,
-                "stagesStatus": [{ "stageName": "a", "clusters": [{
-                    "clusterName": "east",
-                    "previous": had.map(|name| json!({ "resourceSnapshotName": name })),
-                    "conditions": [{ "type": "Started", "status": status, "reason": "R", "message": "",
-                                     "lastTransitionTime": "2026-01-01T00:00:00Z" }],
-                }] }],
-            }))
-            .unwrap();
-            run
-        };
-        let runs = [
-            run("3", true, Some("web-1-snapshot")),
-            run("4", false, None),
-            run("5", true, Some("other-2-snapshot")),
-            run_of(Some("6"), "Initialize", "new"),
-        ];
-        assert_eq!(ran("web", &runs, &[7].into()), [1, 3, 5, 7].into());
-    }
-
-    #[test]
-    fn failures_and_membership_are_treated_as_in_the_last_run() {
-        let mut runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
-        assert_eq!(like_the_last(&[]), UpdateRunSpec::default());
-        runs[1].spec.failure_threshold =
-            serde_json::from_value(json!({ "maxFailures": 1, "onExceeded": "Stop" })).unwrap();
-        runs[1].spec.membership_changes = serde_json::from_value(json!("Fail")).unwrap();
-        let like = like_the_last(&runs);
-        assert_eq!(like.failure_threshold, runs[1].spec.failure_threshold);
-        assert_eq!(like.membership_changes, runs[1].spec.membership_changes);
-        assert_eq!(like.state, None, "nothing else");
-    }
-
-    #[test]
-    fn a_placement_that_rolls_itself_is_refused_with_what_to_do() {
-        for strategy in [json!(null), json!({}), json!({ "type": "RollingUpdate" })] {
-            let error = require_external(&placement("web", &strategy)).unwrap_err();
-            assert!(
-                error.to_string().contains("apply the earlier manifests"),
-                "{error}"
-            );
-        }
-        require_external(&placement("web", &json!({ "type": "External" }))).unwrap();
-    }
-
-    #[test]
-    fn snapshots_that_are_whole_count() {
-        let snapshot = |index: &str, of: Option<&str>| -> PartialObjectMeta<Snapshot> {
-            let mut meta = json!({ "name": "s", "labels": { labels::RESOURCE_INDEX: index } });
-            if let Some(of) = of {
-                meta["annotations"] = json!({ labels::NUMBER_OF_RESOURCE_SNAPSHOTS: of });
-            }
-            serde_json::from_value(json!({ "metadata": meta })).unwrap()
-        };
-        let all = [
-            snapshot("0", Some("1")),
-            snapshot("1", None),
-            snapshot("1", Some("2")),
-            snapshot("2", Some("2")),
-            snapshot("3", None),
-            snapshot("x", Some("1")),
-        ];
-        assert_eq!(complete(&all), [0, 1].into());
-        for (name, expected) in [
-            ("web-3-snapshot", Some(3)),
-            ("web-3-1", None),
-            ("web-03-snapshot", None),
-            ("other-3-snapshot", None),
-            ("", None),
-        ] {
-            assert_eq!(index_of("web", name), expected, "{name}");
-        }
-    }
-
-    #[test]
-    fn names_are_the_same_for_the_same_and_differ_else() {
-        let web = placement("web", &json!({}));
-        let runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
-        let first = name(&web, 4, &runs);
-        assert!(first.starts_with("web-rollback-4-"), "{first}");
-        assert_eq!(first, name(&web, 4, &runs));
-        assert_ne!(first, name(&web, 4, &runs[..1]));
-        assert_ne!(first, name(&web, 3, &runs));
-        let long = name(
-            &placement(&format!("{}-x", "n".repeat(44)), &json!({})),
-            1234,
-            &[],
-        );
-        assert!(long.len() <= LONGEST_NAME && !long.contains("--"), "{long}");
-    }
-
-    #[test]
-    fn a_run_that_does_it_already_is_found() {
-        for (index, state, expected) in [
-            (Some("4"), "Run", true),
-            (Some("4"), "Stop", false),
-            (Some("3"), "Run", false),
-            (None, "Run", false),
-        ] {
-            assert_eq!(goes_to(&run_of(index, state, "a"), 4), expected);
-        }
-    }
-}
+mod tests;

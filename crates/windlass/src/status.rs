@@ -220,7 +220,10 @@ pub fn unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> 
     let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
     let reported =
         placement::cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
-    (entry.observed_resource_index.as_deref() == index).then(|| reported.message.clone())
+    // Until a version is applied, the cluster shows the index that it ran before.
+    let is_applied = reported.type_ == "Available" || entry.failed_placements.is_some();
+    (!is_applied || entry.observed_resource_index.as_deref() == index)
+        .then(|| reported.message.clone())
 }
 
 /// Where a placement is.

@@ -30,6 +30,7 @@ mod rollout;
 mod runs;
 mod stuck;
 mod tenants;
+mod versions;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -56,5 +57,6 @@ fn main() -> std::process::ExitCode {
         runs::tests(),
         stuck::tests(),
         tenants::tests(),
+        versions::tests(),
     ])
 }

@@ -11,12 +11,13 @@ use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
 use windlass_api::conditions::Status;
-use windlass_api::placement::PlacementStatus;
+use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::selection::renders::kind_of;
 use windlass_status::conditions::{find, status};
+use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
 
@@ -223,7 +224,15 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         .unwrap_or_default();
     let is_old =
         |condition: &Condition| condition.observed_generation != placement.metadata.generation;
-    if observed != Some(index.to_string().as_str()) || conditions.iter().any(is_old) {
+    // Under External, the index stays behind if the render fails before it reaches the clusters.
+    let is_refused = rollout_type(placement.spec.strategy.as_ref())
+        == RolloutStrategyType::External
+        && ["Overridden", "WorkSynchronized"].into_iter().any(|type_| {
+            let found = reported.and_then(|reported| condition(reported, type_));
+            matches!(found, Some((Status::False, ..)))
+        });
+    let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
+    if is_behind || conditions.iter().any(is_old) {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));

@@ -149,7 +149,7 @@ impl Runs {
             .collect()
     }
 
-    /// Whether an open run refers to that override snapshot.
+    /// Whether a run refers to that override snapshot.
     #[must_use]
     pub fn name_override(&self, snapshot: &ObjectKey) -> bool {
         !self
@@ -205,12 +205,9 @@ fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
     found.into_iter().map(str::to_owned).chain(used).collect()
 }
 
-/// The override snapshots that a run needs until it ends.
+/// The override snapshots that a run names. They stay as long as the run exists, because a rollback may need them.
 pub(crate) fn overrides_of(run: &UpdateRun) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
-    if is_over(run) {
-        return keys;
-    }
     for cluster in clusters(run) {
         let now = ClusterVersion {
             resource_override_snapshots: cluster.resource_override_snapshots.clone(),

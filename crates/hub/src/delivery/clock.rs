@@ -29,7 +29,8 @@ impl Delivery {
         fill: impl FnOnce(&mut Report<'_>),
     ) -> Result<Option<Duration>, ApiError> {
         let terms = self.terms(binding);
-        let (status, wake) = terms.status(binding, about, fill);
+        let (mut status, wake) = terms.status(binding, about, fill);
+        self.note_running(binding, &mut status);
         self.put(binding, status, true).await?;
         Ok(self.until(binding, wake, terms.now))
     }

@@ -46,11 +46,14 @@ impl Summary {
         let generation = binding.metadata.generation;
         let wanted = &binding.spec.resource_snapshot_name;
         let snapshot = stated.and_then(|stated| stated.observed_resource_snapshot_name.as_ref());
+        // If nothing is applied, the status names the snapshot that the cluster ran before.
+        let is_applied = find(conditions, Stage::Applied.as_str())
+            .is_some_and(|applied| status(applied) == Status::True);
         // Each report has the generation that it is about, even if the digest is the same.
         let is_present = conditions
             .iter()
             .any(|condition| condition.observed_generation >= generation)
-            && snapshot.is_none_or(|snapshot| snapshot == wanted);
+            && (!is_applied || snapshot.is_none_or(|snapshot| snapshot == wanted));
         let reports_only = binding
             .spec
             .apply_strategy
@@ -66,7 +69,7 @@ impl Summary {
             (*stage, known.map_or(Status::Unknown, status))
         };
         let objects = stated.and_then(|stated| stated.failed_placements.as_deref());
-        let reported = snapshot.or_else(|| Some(wanted).filter(|_| is_present));
+        let reported = snapshot.or_else(|| Some(wanted).filter(|_| is_present && is_applied));
         Some(Self {
             index: reported.and_then(|name| index_of(&placement.name, name)),
             placement: placement.to_string().into(),

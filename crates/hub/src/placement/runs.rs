@@ -12,6 +12,7 @@ use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::resolved::Resolved;
+use windlass_plan::placement::history::overrides_for;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::runs::{
@@ -69,7 +70,11 @@ impl Actor {
         let overrides = match index {
             Some(index) => {
                 let name = master_snapshot(&picture.key().name, index);
-                Some(self.overrides(picture, None, Some(&name)).await?)
+                let current = self.overrides(picture, None, Some(&name)).await?;
+                let runs = self.world.runs.of(&picture.key());
+                let runs = runs.iter().map(|run| &**run).collect();
+                let find = |key: &ObjectKey| self.world.overrides.version(key);
+                Some(overrides_for(picture, (run, runs), current, &find))
             }
             None => None,
         };

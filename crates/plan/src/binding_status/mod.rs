@@ -6,3 +6,4 @@ mod differences;
 pub mod kept;
 pub mod refused;
 pub mod report;
+pub mod running;

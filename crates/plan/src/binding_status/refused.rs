@@ -9,7 +9,7 @@ use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Left, left};
 
-use super::report::Report;
+use super::report::{Report, result};
 use crate::render::Refusal;
 
 /// The end of the message if nothing is sent to the cluster.
@@ -81,10 +81,12 @@ pub fn filled(
     };
     fill(&mut report);
     let mut status = report.status;
-    if let Some((digest, snapshot)) = about {
-        status.observed_digest = Some(digest.to_string());
-        status.observed_resource_snapshot_name = Some(snapshot.to_owned());
-    }
+    status.observed_digest = about.map(|(digest, _)| digest.to_string());
+    // The cluster runs what it ran before, until it reports on the new version.
+    let reached = about.filter(|_| result(&status).is_some());
+    status.observed_resource_snapshot_name = reached
+        .map(|(_, snapshot)| snapshot.to_owned())
+        .or(previous.observed_resource_snapshot_name);
     status
 }
 

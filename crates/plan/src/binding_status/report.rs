@@ -220,6 +220,20 @@ impl Report<'_> {
     }
 }
 
+/// The condition in which the cluster reports the result of applying or comparing a version, good or bad.
+pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
+    use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
+    status.conditions.iter().flatten().find(|condition| {
+        let stage = Stage::parse(&condition.type_);
+        let reason = BindingReason::parse(&condition.reason);
+        matches!(stage, Some(Stage::Applied | Stage::DiffReported))
+            && !matches!(
+                reason,
+                Some(ApplyInProgress | DiffReportInProgress | Timeout)
+            )
+    })
+}
+
 /// Digest of what a binding asks for, from the hash of its snapshot and the effect of its override snapshots on its
 /// cluster. The names of the override snapshots don't count: a new version with the same effect there asks for the
 /// same.

@@ -19,7 +19,7 @@ pub struct Facts {
     pub is_labelled: bool,
     /// Whether the override owns it.
     pub is_owned: bool,
-    /// Whether a binding, or an update run that has not ended, refers to it.
+    /// Whether a binding or an update run refers to it.
     pub in_use: bool,
 }
 

@@ -1,6 +1,7 @@
 //! How overrides apply to the bindings of a placement.
 
 mod deleted;
+mod restored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,6 +51,10 @@ pub struct Resolved {
     waiting: BTreeSet<String>,
     /// Messages about deleted overrides.
     remarks: Vec<String>,
+    /// In a rollback, what clusters get back in the place of the current overrides and labels.
+    restored: BTreeMap<String, (Lists, Option<Labels>)>,
+    /// Why they can't get it back.
+    lost: Option<String>,
 }
 
 /// What a binding refers to while the current version of an override has no snapshot.
@@ -81,6 +86,13 @@ impl Lists {
             cluster: cluster.filter(|list| !list.is_empty()),
             namespaced: namespaced.filter(|list| !list.is_empty()),
         }
+    }
+
+    /// Keys of the snapshots, in the order in which they are applied.
+    pub(crate) fn keys(&self) -> Vec<ObjectKey> {
+        let mut spec = BindingSpec::default();
+        self.clone().set(&mut spec);
+        named_by(&spec)
     }
 
     /// Writes the lists into the spec of a binding.
@@ -132,6 +144,9 @@ impl Resolved {
     /// that can't be stored.
     #[must_use]
     pub fn lists(&self, spec: &BindingSpec) -> Lists {
+        if let Some((lists, _)) = self.restored.get(&spec.target_cluster) {
+            return lists.clone();
+        }
         let mut lists = Lists::default();
         if self.current.is_empty() && self.pending.is_empty() {
             return lists;
@@ -174,6 +189,9 @@ impl Resolved {
     /// cluster, or because it is not clear yet what the deletion of an override means.
     #[must_use]
     pub fn waits(&self, spec: &BindingSpec) -> bool {
+        if self.restored.contains_key(&spec.target_cluster) {
+            return false;
+        }
         let mut pending = self.pending.iter();
         self.waiting.contains(&spec.target_cluster)
             || pending.any(|pending| matches!(self.instead(pending, spec), Instead::Waits))
@@ -281,7 +299,11 @@ impl Resolved {
             return Vec::new();
         }
         let relevant = |cluster: &str| {
-            let mut labels = self.labels(cluster).clone();
+            let earlier = self
+                .restored
+                .get(cluster)
+                .and_then(|(_, labels)| labels.as_ref());
+            let mut labels = earlier.unwrap_or(self.labels(cluster)).clone();
             labels.retain(|key, _| rules.contains(key.as_str()));
             (cluster.to_owned(), labels)
         };

@@ -2,6 +2,7 @@
 
 pub mod bindings;
 pub mod evictions;
+pub mod history;
 pub mod open;
 pub mod picture;
 pub mod plan;

@@ -1,19 +1,24 @@
 //! What a binding records so that its overrides keep their effect: the cluster's labels under strategy External, and
-//! copies of the overrides under protection.
+//! copies of the overrides under protection. It also records what its cluster ran before an update run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::labels;
+use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::{Binding, UpdateRun};
-use windlass_rollout::run::Exceptions;
+use windlass_rollout::run::{Exceptions, version_of};
 use windlass_status::freshness::lag;
 
 use super::picture::Picture;
 use super::protection::is_protected;
+use crate::binding_status::refused;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::{copies, permission, pinned};
+
+/// Annotation on a binding: the version that its cluster ran before the last update run changed the binding.
+const PREVIOUS_VERSION: &str = "windlass.dev/previous-version";
 
 /// Under strategy External, fixes the labels of a binding that has no record of them. Its effect stays the same.
 pub(super) fn pin_labels(overrides: &Resolved, binding: &mut Binding) {
@@ -86,8 +91,53 @@ pub(super) fn pin_moved(
     if is_back {
         let before = before.filter(|_| is_moved_by(live, run));
         pinned::pin(next, before.or(old).unwrap_or(labels), None);
+    } else if still_runs_previous(live) {
+        pinned::pin(next, labels, before.or(old));
     } else {
         pinned::pin(next, labels, old);
+        let ran = version_of(
+            &live.spec,
+            &next.spec.apply_strategy.clone().unwrap_or_default(),
+        );
+        let annotation = (
+            PREVIOUS_VERSION.to_owned(),
+            serde_json::json!(ran).to_string(),
+        );
+        next.annotations_mut().extend([annotation]);
+    }
+}
+
+fn previous_version(binding: &Binding) -> Option<ClusterVersion> {
+    serde_json::from_str(binding.annotations().get(PREVIOUS_VERSION)?).ok()
+}
+
+/// Whether the version that a binding asks for has failed before it reached the cluster.
+fn still_runs_previous(binding: &Binding) -> bool {
+    let status = binding.status.as_ref();
+    let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
+    refused::why(binding).is_some()
+        && previous_version(binding)
+            .is_some_and(|previous| previous.resource_snapshot_name.as_ref() == runs)
+}
+
+/// Adds the clusters that ran another version before a run than the one that it found in their bindings.
+pub(super) fn note_ran<'a>(picture: &'a Picture, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
+    let stages = run
+        .status
+        .iter()
+        .flat_map(|status| status.stages_status.iter().flatten());
+    let found: HashMap<&str, &ClusterVersion> = stages
+        .flat_map(|stage| &stage.clusters)
+        .filter_map(|cluster| Some((cluster.cluster_name.as_str(), cluster.previous.as_ref()?)))
+        .collect();
+    for binding in picture
+        .bindings
+        .iter()
+        .filter(|binding| is_moved_by(binding, run))
+    {
+        let cluster = binding.spec.target_cluster.as_str();
+        let ran = previous_version(binding).filter(|ran| found.get(cluster) != Some(&ran));
+        exceptions.ran.extend(ran.map(|ran| (cluster, ran)));
     }
 }
 

@@ -194,7 +194,7 @@ impl<'a> Views<'a> {
         overrides: &Resolved,
     ) -> Init {
         let (facts, picture) = (self.facts, self.facts.picture);
-        let unfit = unfit(&picture.placement);
+        let unfit = unfit(&picture.placement).or_else(|| overrides.lost().map(str::to_owned));
         let known = facts.indexes();
         let index = facts.index_for(run);
         let waits = facts
@@ -253,6 +253,7 @@ impl<'a> Views<'a> {
         let mut exceptions = Exceptions::default();
         exceptions.protected.clone_from(&self.protected);
         records::note_relabelled(self.facts.picture, run, &mut exceptions);
+        records::note_ran(self.facts.picture, run, &mut exceptions);
         exceptions.blocked = summary::blocked_in(self.facts.picture, self.facts.latest, run);
         advance_with(&view, &exceptions, self.facts.picture.now)
     }

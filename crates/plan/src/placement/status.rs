@@ -19,6 +19,8 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_status::conditions::{NewCondition, find, remove, set};
 use windlass_status::defaults::rollout_type;
+use windlass_status::digest::Digest;
+use windlass_status::freshness::Freshness;
 use windlass_status::transitions::{
     DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
 };
@@ -29,6 +31,7 @@ use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
 use super::writes::PlacementPlan;
 use super::{readiness, records};
+use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
 use crate::report_back::{self, ReportBackMode};
@@ -58,7 +61,7 @@ pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
     let Some(latest) = latest.filter(|_| !picture.status_waits && !is_pending) else {
         return BTreeSet::new();
     };
-    let shared = shared_snapshot(&picture.bindings, None, &latest).map(str::to_owned);
+    let shared = shared_snapshot(picture, None, &latest).map(str::to_owned);
     let is_stored = picture.snapshot_waits || picture.unselected.is_some();
     shared
         .into_iter()
@@ -66,13 +69,16 @@ pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
         .collect()
 }
 
-/// The snapshot that all selected clusters use, unless it is the latest.
+/// Under External, the snapshot that all selected clusters use, unless it is the latest.
 fn shared_snapshot<'a>(
-    bindings: &'a [Arc<Binding>],
+    picture: &'a Picture,
     policy: Option<&str>,
     latest: &LatestSnapshot,
 ) -> Option<&'a str> {
-    let names = snapshots_in_use(bindings, policy);
+    if !picture.is_external() {
+        return None;
+    }
+    let names = snapshots_in_use(&picture.bindings, policy);
     let only = names.first().copied().filter(|_| names.len() == 1);
     only.filter(|name| !name.is_empty() && *name != latest.name)
 }
@@ -207,7 +213,7 @@ impl<'a> Contents<'a> {
         policy: Option<&str>,
         latest: &LatestSnapshot,
     ) -> HashMap<String, Vec<ResourceIdentifier>> {
-        let name = shared_snapshot(&self.picture.bindings, policy, latest);
+        let name = shared_snapshot(self.picture, policy, latest);
         let content = name.and_then(|name| Some((name.to_owned(), self.get(name)?)));
         content.into_iter().collect()
     }
@@ -242,24 +248,19 @@ pub struct Outcome<'a> {
 #[must_use]
 pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
     let spec = &picture.placement.spec;
-    let indexes: Vec<Option<String>> = picture
-        .bindings
-        .iter()
-        .map(|binding| index_of((picture, outcome), &binding.spec.resource_snapshot_name))
-        .collect();
     let mut digests = Digests::default();
+    let facts = |binding: &Arc<Binding>| {
+        let desired = digests.of(binding, &picture.groups, outcome.latest, &picture.overrides);
+        (desired, index_of((picture, outcome), binding, desired))
+    };
+    let facts: Vec<_> = picture.bindings.iter().map(facts).collect();
     let views = picture
         .bindings
         .iter()
-        .zip(&indexes)
-        .map(|(binding, index)| BindingView {
+        .zip(&facts)
+        .map(|(binding, (desired, index))| BindingView {
             binding,
-            desired_digest: digests.of(
-                binding,
-                &picture.groups,
-                outcome.latest,
-                &picture.overrides,
-            ),
+            desired_digest: *desired,
             snapshot_index: index.as_deref(),
             current_policy: outcome
                 .policy_snapshot
@@ -322,7 +323,22 @@ fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
     Mode::of(bound.or(wanted))
 }
 
-fn index_of((picture, outcome): (&Picture, &Outcome<'_>), snapshot: &str) -> Option<String> {
+/// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
+fn index_of(
+    (picture, outcome): (&Picture, &Outcome<'_>),
+    binding: &Binding,
+    desired: Option<Digest>,
+) -> Option<String> {
+    if outcome.status_form != StatusForm::KubeFleet {
+        let index = running::index(
+            &picture.placement.name_any(),
+            binding,
+            Freshness::of(binding, desired),
+        );
+        let index = index.filter(|_| !running::is_ambiguous(binding, &picture.groups));
+        return index.map(|index| index.to_string());
+    }
+    let snapshot = binding.spec.resource_snapshot_name.as_str();
     if snapshot == outcome.latest.name && !snapshot.is_empty() {
         return Some(outcome.latest.index.to_string());
     }
@@ -464,7 +480,11 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
     bindings
         .iter()
         .filter(|binding| counts(binding, policy))
-        .map(|binding| binding.spec.resource_snapshot_name.as_str())
+        .map(|binding| {
+            let status = binding.status.as_ref();
+            let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
+            runs.unwrap_or(&binding.spec.resource_snapshot_name)
+        })
         .collect()
 }
 

@@ -28,7 +28,8 @@ pub struct WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 11] = [
+const READ: [&str; 12] = [
+    labels::PARENT_SNAPSHOT_INDEX,
     labels::PARENT_BINDING,
     labels::PARENT_PLACEMENT,
     labels::PARENT_NAMESPACE,
@@ -42,8 +43,7 @@ const READ: [&str; 11] = [
     labels::WORK_IN_NAMESPACES,
 ];
 /// Labels and annotations that only others read. The hub sets them with every write.
-const UNREAD: [&str; 4] = [
-    labels::PARENT_SNAPSHOT_INDEX,
+const UNREAD: [&str; 3] = [
     labels::PARENT_SNAPSHOT_NAME,
     labels::PARENT_OVERRIDES_HASH,
     labels::PARENT_CLUSTER_OVERRIDES_HASH,

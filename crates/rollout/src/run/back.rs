@@ -40,11 +40,20 @@ pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
 }
 
 fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
-    let previous = cluster.previous.clone().unwrap_or_default();
+    let ran = pass
+        .clusters
+        .exceptions
+        .ran
+        .get(cluster.cluster_name.as_str());
+    let previous = ran
+        .or(cluster.previous.as_ref())
+        .cloned()
+        .unwrap_or_default();
     let mut entry = ClusterStatus {
         cluster_name: cluster.cluster_name.clone(),
         resource_override_snapshots: previous.resource_override_snapshots.clone(),
         cluster_resource_override_snapshots: previous.cluster_resource_override_snapshots.clone(),
+        previous: ran.cloned(),
         ..ClusterStatus::default()
     };
     if previous.resource_snapshot_name.is_none() {
@@ -91,7 +100,10 @@ impl Way for Back<'_> {
     fn version<'b>(&'b self, cluster: &'b ClusterStatus) -> Version<'b> {
         let there = self.there.get(cluster.cluster_name.as_str());
         let previous = there.and_then(|there| there.previous.as_ref());
-        previous
+        cluster
+            .previous
+            .as_ref()
+            .or(previous)
             .and_then(|previous| Version::back(previous, &self.pass.apply))
             // Clusters without a previous version are skipped, so this never happens.
             .unwrap_or_else(|| self.brought(cluster))

@@ -45,6 +45,8 @@ pub struct Exceptions<'a> {
     pub relabelled: BTreeSet<&'a str>,
     /// The run has changed the effect of their overrides in that way, so a rollback must undo that.
     pub relabelled_back: BTreeSet<&'a str>,
+    /// The run found a version in their bindings that had never reached them. This is what they ran instead.
+    pub ran: BTreeMap<&'a str, ClusterVersion>,
     /// They are no longer selected, but protection keeps their resources.
     pub protected: BTreeSet<&'a str>,
     /// A sentence about the clusters in progress that report a problem.
@@ -177,7 +179,8 @@ pub(super) fn is_fresh(spec: &BindingSpec) -> bool {
 }
 
 /// The version that a binding asks for, for a later rollback. `apply` is the apply strategy of the run.
-pub(super) fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
+#[must_use]
+pub fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
     let has = EffectiveApply::of(spec.apply_strategy.as_ref());
     ClusterVersion {
         resource_snapshot_name: Some(spec.resource_snapshot_name.clone())

@@ -53,6 +53,7 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
                 placement: placement_of_run(&run),
                 to: None,
                 strategy: None,
+                current_overrides: false,
             };
             match rollback::plan(hub, &request).await? {
                 Plan::Create(plan) => (

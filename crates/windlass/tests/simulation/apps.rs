@@ -14,6 +14,41 @@ pub const PICKED: usize = 2;
 /// The strategy of apps that are rolled out in stages.
 const STAGES: &str = "stages";
 
+/// Why the hub can't build a version, so that no cluster gets it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fault {
+    Override,
+    Envelope,
+}
+
+impl Fault {
+    pub const ALL: [Self; 2] = [Self::Override, Self::Envelope];
+
+    /// The path of the object that causes it in a namespace, and that object.
+    fn object(self, namespace: &str) -> (String, Value) {
+        let (resource, mut object) = match self {
+            Self::Override => (
+                "resourceoverrides",
+                json!({ "kind": "ResourceOverride", "spec": {
+                "resourceSelectors": [{ "group": "apps", "version": "v1", "kind": "Deployment", "name": "app" }],
+                "policy": { "overrideRules": [{ "clusterSelector": { "clusterSelectorTerms": [] },
+                    "jsonPatchOverrides": [{ "op": "remove", "path": "/spec/missing" }] }] } } }),
+            ),
+            Self::Envelope => (
+                "resourceenvelopes",
+                json!({ "kind": "ResourceEnvelope", "data": { "a": {
+                "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "a", "namespace": "elsewhere" } } } }),
+            ),
+        };
+        object["apiVersion"] = json!("placement.kubernetes-fleet.io/v1beta1");
+        object["metadata"] = json!({ "name": "fault" });
+        (
+            format!("{GROUP}/namespaces/{namespace}/{resource}/fault"),
+            object,
+        )
+    }
+}
+
 /// Something that users have placed.
 #[derive(Clone, Debug)]
 pub struct App {
@@ -21,6 +56,7 @@ pub struct App {
     pub version: u64,
     /// No cluster can pull the image of this version.
     pub is_broken: bool,
+    pub fault: Option<Fault>,
     /// Where it is wanted; none: on [`PICKED`] clusters, whichever.
     pub clusters: Option<Vec<&'static str>>,
     pub policy: Value,
@@ -81,6 +117,13 @@ impl App {
             "spec": { "replicas": 2, "selector": { "matchLabels": labels }, "template": { "metadata": { "labels": labels },
                 "spec": { "containers": [{ "name": "c", "image": self.image() }] } } } });
         let namespace = &self.name;
+        for fault in Fault::ALL {
+            let (path, object) = fault.object(namespace);
+            match self.fault == Some(fault) {
+                true => fleet.apply(&path, &object),
+                false => fleet.delete(&path),
+            }
+        }
         fleet.apply(
             &format!("/api/v1/namespaces/{namespace}/configmaps/app"),
             &config,

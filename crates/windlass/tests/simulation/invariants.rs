@@ -51,6 +51,8 @@ struct State {
     approved: BTreeMap<String, u64>,
     /// What resource snapshots hold, by name: the version of each resource.
     snapshots: BTreeMap<String, Held>,
+    /// Snapshots that a cluster has got, but could not apply completely: its name and theirs.
+    partial: BTreeSet<(String, String)>,
     /// The conditions of placements, by UID and type: the status, and since when.
     conditions: BTreeMap<(String, String), (String, String)>,
     /// Apps whose ConfigMap somebody has deleted on the hub.
@@ -361,8 +363,22 @@ impl State {
         None
     }
 
-    /// No status claims a version that is not there.
+    fn note_partial(&mut self, fleet: &Fleet) {
+        let bindings = "clusterresourcebindings.placement.kubernetes-fleet.io";
+        for binding in fleet.server(HUB).objects(bindings) {
+            if condition(&binding["status"], "Applied") == "False" {
+                let part = |path| text(&binding, path).to_owned();
+                self.partial.insert((
+                    part("/spec/targetCluster"),
+                    part("/status/observedResourceSnapshotName"),
+                ));
+            }
+        }
+    }
+
+    /// No status claims a version that is not there, also while a newer one waits, or fails before the apply.
     fn statuses_are_true(&mut self, fleet: &Fleet) -> Option<String> {
+        self.note_partial(fleet);
         let hub = fleet.server(HUB);
         for placement in hub.objects("clusterresourceplacements.placement.kubernetes-fleet.io") {
             let app = text(&placement, "/metadata/name");
@@ -377,10 +393,11 @@ impl State {
                         .evicted
                         .iter()
                         .any(|(evicted, member)| evicted == app && *member == cluster);
-                if condition(entry, "Applied") != "True" || goes {
+                let name = format!("{app}-{index}-snapshot");
+                let is_partial = self.partial.contains(&(cluster.to_owned(), name.clone()));
+                if goes || is_partial && condition(entry, "Applied") != "True" {
                     continue;
                 }
-                let name = format!("{app}-{index}-snapshot");
                 let Some(claimed) = self.snapshot(fleet, &name) else {
                     continue;
                 };

@@ -11,7 +11,7 @@ use windlass_cluster::simulated::{self, Random};
 use windlass_hub::{ApiFilter, HubOptions, StatusForm, Timing};
 use windlass_sim::{Backup, text};
 
-use crate::apps::{App, PICKED, path_of, write_stages};
+use crate::apps::{App, Fault, PICKED, path_of, write_stages};
 use crate::fleet::{Fleet, HUB, MEMBERS, Template, epoch};
 use crate::invariants::Invariants;
 use crate::net::{Net, once_in, one_of};
@@ -207,6 +207,7 @@ impl Play {
             name: format!("app-{}", self.made),
             version: 1,
             is_broken: false,
+            fault: None,
             clusters,
             policy,
             runs: is_staged.then_some(0),
@@ -240,13 +241,19 @@ impl Play {
     }
 
     fn change(&mut self) {
-        let is_broken = once_in(&mut self.random, 4);
+        let (is_broken, fault) = match self.random.below(8) {
+            0 | 4 => (true, None),
+            1 => (false, Some(Fault::Override)),
+            2 => (false, Some(Fault::Envelope)),
+            _ => (false, None),
+        };
         if let Some(app) = self.any() {
-            self.update(app, is_broken);
+            self.update(app, is_broken, fault);
         }
     }
 
-    fn update(&mut self, app: usize, is_broken: bool) {
+    fn update(&mut self, app: usize, is_broken: bool, fault: Option<Fault>) {
+        self.apps[app].fault = fault;
         self.apps[app].version += 1;
         self.apps[app].is_broken = is_broken;
         self.apps[app].is_incomplete = false;
@@ -310,8 +317,14 @@ impl Play {
         self.net.note(|| "nothing fails any more".to_owned());
         self.net.heal();
         for app in 0..self.apps.len() {
-            if self.apps[app].is_broken || self.apps[app].is_incomplete {
-                self.update(app, false);
+            let App {
+                is_broken,
+                is_incomplete,
+                fault,
+                ..
+            } = self.apps[app];
+            if is_broken || is_incomplete || fault.is_some() {
+                self.update(app, false, None);
             }
         }
         let end = clock::monotonic() + PATIENCE;

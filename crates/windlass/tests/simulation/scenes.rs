@@ -8,7 +8,7 @@ use windlass_cluster::{clock, simulated};
 use windlass_sim::Workloads;
 
 use crate::alone;
-use crate::apps::App;
+use crate::apps::{App, Fault};
 use crate::fleet::{HUB, MEMBERS, Template};
 use crate::play::Play;
 
@@ -31,6 +31,7 @@ fn begin(template: &Template) -> Play {
         name: "app-1".to_owned(),
         version: 1,
         is_broken: false,
+        fault: None,
         clusters: Some(MEMBERS.to_vec()),
         policy: json!({ "placementType": "PickAll" }),
         is_incomplete: false,
@@ -44,6 +45,31 @@ fn write(play: &Play) {
     play.apps[0].write_namespace(&play.fleet);
     play.apps[0].write(&play.fleet);
     play.apps[0].write_placement(&play.fleet);
+}
+
+/// The status showed the index of a version that no cluster got.
+#[test]
+fn a_version_that_can_not_be_built_is_on_no_cluster() {
+    let template = Arc::new(Template::new());
+    for fault in Fault::ALL {
+        let template = Arc::clone(&template);
+        let played = alone(async move || {
+            let mut play = begin(&template);
+            write(&play);
+            until("all have it", || play.apps[0].lacks(&play.fleet).is_none()).await;
+            (play.apps[0].version, play.apps[0].fault) = (2, Some(fault));
+            play.apps[0].write(&play.fleet);
+            until("the status reports the fault", || {
+                let lacks = play.apps[0].lacks(&play.fleet);
+                lacks.is_some_and(|lacks| lacks.contains("nothing was changed on the cluster"))
+            })
+            .await;
+            let ended = play.ending().await;
+            simulated::end();
+            ended
+        });
+        assert_eq!(played, Ok(()), "{fault:?}");
+    }
 }
 
 /// The restored claim has the signature of an earlier process of the hub. The hub took that for a copy of itself.

@@ -69,7 +69,10 @@ fn objects<'a>(placement: &Placement, status: &'a PlacementStatus) -> Option<Vec
     let is_envelope = |id: &ResourceIdentifier| {
         id.group.as_deref() == Some(PLACEMENT_GROUP) && id.kind.ends_with("Envelope")
     };
-    (is_decided && !selected.iter().any(is_envelope)).then(|| selected.iter().map(id_of).collect())
+    // Under External, the status lists nothing while the clusters have different versions.
+    let is_listed = status.observed_resource_index.is_some() || !selected.is_empty();
+    (is_decided && is_listed && !selected.iter().any(is_envelope))
+        .then(|| selected.iter().map(id_of).collect())
 }
 
 fn id_of(id: &ResourceIdentifier) -> ObjectId<'_> {

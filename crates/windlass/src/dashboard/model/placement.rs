@@ -18,10 +18,11 @@ use windlass_api::placement::{
 };
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::text;
-use windlass_api::{Condition, ObjectKey, names};
+use windlass_api::{Condition, ObjectKey};
+use windlass_plan::binding_status::running;
 use windlass_status::conditions::find;
 use windlass_status::defaults::rollout_type;
-use windlass_status::freshness::lag;
+use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 
@@ -375,7 +376,8 @@ fn available(version: Option<u64>, target: Option<u64>) -> State {
 
 /// An entry from a binding, with or without its status.
 fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
-    let index = names::master_snapshot_index(placement, &binding.spec.resource_snapshot_name);
+    let generation = binding.metadata.generation.unwrap_or_default();
+    let index = running::index(placement, binding, Freshness::AtGeneration(generation));
     let status = binding
         .status
         .as_ref()
@@ -414,7 +416,7 @@ fn on_cluster<'a>(
     }
     let state = match summary {
         _ if silence.is_some() => State::Unreachable,
-        _ if version.is_none() => State::Waiting,
+        None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
         None => State::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
             match awaits_change(entry) {

@@ -170,7 +170,8 @@ pub struct Question {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
-    /// What must not change before the user confirms: the run's UID, and the runs that would end.
+    /// What must not change before the user confirms: the run's UID, the runs that would end, and the overrides
+    /// that come back.
     terms: Vec<String>,
 }
 
@@ -242,12 +243,24 @@ impl Question {
 
     pub fn rollback(run: &UpdateRun, plan: &Rollback) -> Self {
         let spec = &plan.run.spec;
-        let effect = format!(
-            "A new run takes the clusters from version {} to version {}, with the stages and approvals of strategy {}.",
-            plan.from, plan.to, spec.staged_rollout_strategy_name
-        );
+        let way = match &plan.undoes {
+            Some(undone) => format!(
+                "back to the overrides that version {} had before run {undone}",
+                plan.to
+            ),
+            None => format!("from version {} to version {}", plan.from, plan.to),
+        };
+        let mut effects = vec![format!(
+            "A new run takes the clusters {way}, with the stages and approvals of strategy {}.",
+            spec.staged_rollout_strategy_name
+        )];
+        effects.extend(plan.warning.iter().map(|warning| format!("{warning}.")));
         let what = format!("{} to version {}", spec.placement_name, plan.to);
-        Self::new(run, "Roll back", &what, vec![effect]).ending(&plan.ends)
+        let mut question = Self::new(run, "Roll back", &what, effects).ending(&plan.ends);
+        question
+            .terms
+            .extend(plan.undoes.iter().chain(&plan.warning).cloned());
+        question
     }
 
     fn ending(mut self, runs: &[String]) -> Self {

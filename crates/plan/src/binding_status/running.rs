@@ -1,0 +1,201 @@
+//! The version that a cluster runs (docs/design.md#versions-per-cluster). Its binding may ask for another one.
+//!
+//! | the binding's status | version |
+//! |---|---|
+//! | the cluster keeps a version that the hub does not know | the one that the cluster records, if it is of this placement |
+//! | the cluster has reported on what the binding asks for | that one |
+//! | otherwise | the last one that the cluster reported on; none if it never did |
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingStatus;
+use windlass_api::scoped::Binding;
+use windlass_api::{labels, names};
+use windlass_render::revision::Record;
+use windlass_status::freshness::Freshness;
+
+use super::kept::{has_other_placement, kept_record};
+use super::report::result;
+use crate::snapshots::Groups;
+
+/// Index of the resource snapshot that a binding's cluster runs.
+#[must_use]
+pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64> {
+    if let Some(record) = kept_record(binding) {
+        let revision = Record::parse(record).revision?;
+        return (!has_other_placement(binding)).then_some(revision.index);
+    }
+    let status = binding.status.as_ref()?;
+    let name = match result(status).is_some_and(|result| fresh.covers(result)) {
+        true => &binding.spec.resource_snapshot_name,
+        false => status.observed_resource_snapshot_name.as_ref()?,
+    };
+    names::master_snapshot_index(placement, name)
+}
+
+/// Whether a cluster keeps a version whose index means other content on this hub.
+pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
+    let kept = kept_record(binding).and_then(|record| Record::parse(record).revision);
+    kept.is_some_and(|kept| {
+        let hashes = groups.hashes();
+        let own = hashes.get(&kept.index);
+        own.is_some_and(|hash| !hash.starts_with(&kept.hash))
+    })
+}
+
+/// Corrects a status about a version that was not sent. `recorded` is the index that the cluster's AppliedWork or
+/// Works have. They keep their index while the content stays the same, so they count only in these cases:
+///
+/// - The binding is new, or was restored without its status.
+/// - The binding changed again before the last result was written.
+/// - The status names the version that was not sent, as earlier releases wrote it.
+pub fn correct(binding: &Binding, status: &mut BindingStatus, recorded: u64) {
+    let Some(placement) = binding.labels().get(labels::PARENT_PLACEMENT) else {
+        return;
+    };
+    let name = &mut status.observed_resource_snapshot_name;
+    let reported = name
+        .as_ref()
+        .filter(|name| **name != binding.spec.resource_snapshot_name)
+        .and_then(|name| names::master_snapshot_index(placement, name));
+    if reported < Some(recorded) {
+        *name = Some(names::master_snapshot(placement, recorded));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+    use windlass_api::conditions::{BindingReason, Stage, Status};
+    use windlass_render::revision::{Kept, Unknown};
+    use windlass_status::digest::Digest;
+
+    use super::*;
+    use crate::binding_status::refused::filled;
+    use crate::binding_status::report::Report;
+    use crate::render::Refusal;
+
+    type Fill = fn(&mut Report<'_>);
+
+    fn asking_for(binding: &mut Binding, index: u64) -> Digest {
+        let label = (labels::PARENT_PLACEMENT.to_owned(), "web".to_owned());
+        binding.labels_mut().extend([label]);
+        binding.spec.resource_snapshot_name = names::master_snapshot("web", index);
+        *binding.metadata.generation.get_or_insert(0) += 1;
+        Digest::of_bytes(&index.to_be_bytes())
+    }
+
+    /// The index after a report on the version with the given index.
+    fn report(binding: &mut Binding, wanted: u64, fill: Fill) -> Option<u64> {
+        let digest = asking_for(binding, wanted);
+        let about = Some((digest, binding.spec.resource_snapshot_name.as_str()));
+        binding.status = Some(filled(binding, about, Timestamp::UNIX_EPOCH, fill));
+        index("web", binding, Freshness::of(binding, Some(digest)))
+    }
+
+    fn arrived(report: &mut Report<'_>) {
+        report.arrived();
+    }
+
+    fn not_applied(report: &mut Report<'_>, reason: BindingReason) {
+        report.synced();
+        report.condition(Stage::Applied, Status::False, reason, "");
+    }
+
+    fn keep(report: &mut Report<'_>, why: Unknown) {
+        let record = "digest/uid/7/hash".to_owned();
+        report.version_kept(&Kept { why, record }, String::new());
+    }
+
+    #[test]
+    fn a_cluster_has_a_version_once_it_has_reported_on_it() {
+        // The report on index 1; the index if the cluster ran nothing before, and if it ran index 0.
+        let rows: [(&str, Fill, Option<u64>, Option<u64>); 8] = [
+            ("available", arrived, Some(1), Some(1)),
+            (
+                "partly applied",
+                |it| not_applied(it, BindingReason::NotAllWorkHaveBeenApplied),
+                Some(1),
+                Some(1),
+            ),
+            (
+                "a silent agent",
+                |it| not_applied(it, BindingReason::ApplyInProgress),
+                None,
+                Some(0),
+            ),
+            (
+                "an override",
+                |it| it.refused(&Refusal::Override(String::new())),
+                None,
+                Some(0),
+            ),
+            (
+                "an envelope",
+                |it| it.refused(&Refusal::Content(String::new())),
+                None,
+                Some(0),
+            ),
+            (
+                "a refused write",
+                |it| it.sync_failed(String::new()),
+                None,
+                Some(0),
+            ),
+            (
+                "an unknown version",
+                |it| keep(it, Unknown::Version),
+                Some(7),
+                Some(7),
+            ),
+            (
+                "another placement",
+                |it| keep(it, Unknown::Placement),
+                None,
+                None,
+            ),
+        ];
+        for (about, fill, if_new, after_0) in rows {
+            assert_eq!(report(&mut Binding::default(), 1, fill), if_new, "{about}");
+            let mut binding = Binding::default();
+            report(&mut binding, 0, arrived);
+            assert_eq!(report(&mut binding, 1, fill), after_0, "{about}");
+            assert_eq!(report(&mut binding, 1, fill), after_0, "{about}, again");
+        }
+    }
+
+    #[test]
+    fn a_cluster_that_has_not_answered_keeps_its_index() {
+        let mut binding = Binding::default();
+        report(&mut binding, 0, arrived);
+        let digest = asking_for(&mut binding, 1);
+        assert_eq!(
+            index("web", &binding, Freshness::of(&binding, Some(digest))),
+            Some(0)
+        );
+    }
+
+    #[test]
+    fn the_clusters_record_corrects_a_status() {
+        // The binding asks for index 5. The index in the status, the recorded one, and the result.
+        for (reported, recorded, expected) in [
+            (None, 0, 0),
+            (Some(2), 3, 3),
+            (Some(5), 3, 3),
+            (Some(4), 3, 4),
+        ] {
+            let name = |index| names::master_snapshot("web", index);
+            let mut binding = Binding::default();
+            asking_for(&mut binding, 5);
+            let mut status = BindingStatus {
+                observed_resource_snapshot_name: reported.map(name),
+                ..BindingStatus::default()
+            };
+            correct(&binding, &mut status, recorded);
+            assert_eq!(
+                status.observed_resource_snapshot_name,
+                Some(name(expected)),
+                "{reported:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! The overrides of an update run that rolls back: clusters get those that they ran, not the current ones.
+
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+
+use super::{Lists, Resolved};
+use crate::overrides::pinned::Labels;
+use crate::overrides::version::Version;
+
+impl Resolved {
+    /// The same, with the placement and the clusters. They are not set if no override applies at present.
+    pub(crate) fn within(self, placement: ObjectKey, clusters: Vec<Arc<MemberCluster>>) -> Self {
+        let base = Self::new(placement, Vec::new(), [], clusters, Vec::new());
+        Self {
+            placement: base.placement,
+            clusters: base.clusters,
+            ..self
+        }
+    }
+
+    /// Gives a cluster earlier overrides, and the labels that they saw if those are known.
+    pub(crate) fn restore(
+        &mut self,
+        cluster: &str,
+        (lists, labels): (Lists, Option<Labels>),
+        find: &dyn Fn(&ObjectKey) -> Option<Version>,
+    ) {
+        for key in lists.keys() {
+            match self.known.get(&key).cloned().or_else(|| find(&key)) {
+                Some(version) => drop(self.known.insert(key, version)),
+                None => self.lose(format!(
+                    "cluster {cluster} can't go back, because override snapshot {key} no longer exists"
+                )),
+            }
+        }
+        self.restored.insert(cluster.to_owned(), (lists, labels));
+    }
+
+    /// Records why the earlier overrides can't come back.
+    pub(crate) fn lose(&mut self, why: String) {
+        self.lost.get_or_insert(why);
+    }
+
+    /// Why the earlier overrides can't come back, if they can't.
+    pub(crate) fn lost(&self) -> Option<&str> {
+        self.lost.as_deref()
+    }
+}

@@ -1,0 +1,127 @@
+//! A cluster's index is the version that it runs.
+
+use windlass_api::scoped::Scope;
+use windlass_tests::agents::Behaviour;
+
+use super::Fixture;
+use super::app::{App, EXTERNAL, ROLLING, SCOPES};
+
+/// A change that fails before the apply, and the stage at which it does.
+type Fault = (fn(&App<'_>), &'static str);
+
+const OVERRIDE: Fault = (|app| app.write("v: '1'"), "Overridden");
+const ENVELOPE: Fault = (|app| app.write_bad_envelope(), "WorkSynchronized");
+const CONFINED: Fault = (
+    |app| {
+        let metadata = format!("metadata: {{name: q, namespace: {}}}", app.name);
+        app.write_envelope(&format!(
+            "{{apiVersion: v1, kind: ResourceQuota, {metadata}, spec: {{hard: {{pods: '1'}}}}}}"
+        ));
+    },
+    "WorkSynchronized",
+);
+
+fn placed<'a>(fixture: &'a Fixture, name: &str, scope: Scope, strategy: &str) -> App<'a> {
+    let app = App::new(&fixture.fleet, name, scope, strategy);
+    app.replace("k", "first");
+    app.place();
+    app.roll_out();
+    app
+}
+
+pub fn a_version_that_is_not_sent_leaves_the_index(fixture: &Fixture) {
+    let rows = [
+        (Scope::Cluster, OVERRIDE),
+        (Scope::Cluster, ENVELOPE),
+        (Scope::Namespaced, OVERRIDE),
+        (Scope::Namespaced, ENVELOPE),
+        (Scope::Namespaced, CONFINED),
+    ];
+    for (row, (scope, (change, stage))) in rows.into_iter().enumerate() {
+        for (strategy, own_index) in [(ROLLING, "1"), (EXTERNAL, "0")] {
+            let app = placed(
+                fixture,
+                &format!("refused-{row}-{own_index}"),
+                scope,
+                strategy,
+            );
+            change(&app);
+            let run = app.start_rollout();
+            app.until_failed(stage);
+            assert_eq!(app.running(), ["0/first"; 2], "{}", app.name);
+            assert_eq!(app.indexes(), "0 0", "{}", app.name);
+            assert_eq!(
+                app.status("observedResourceIndex"),
+                own_index,
+                "{}",
+                app.name
+            );
+            assert_eq!(app.condition("Ready"), "False", "{}", app.name);
+            assert!(
+                app.status("selectedResources[*].kind")
+                    .contains("ConfigMap"),
+                "{}",
+                app.name
+            );
+            assert!(run.is_none_or(|run| app.of_run(&run, "Succeeded", "status").is_empty()));
+        }
+    }
+}
+
+pub fn a_cluster_that_never_ran_a_version_shows_none(Fixture { fleet, .. }: &Fixture) {
+    for (row, scope) in SCOPES.into_iter().enumerate() {
+        for (strategy, own_index) in [(ROLLING, "0"), (EXTERNAL, "")] {
+            let app = App::new(fleet, &format!("never-{row}{own_index}"), scope, strategy);
+            app.replace("missing", "first");
+            app.place();
+            app.start_rollout();
+            app.until_failed("Overridden");
+            assert_eq!(app.indexes().trim(), "", "{}", app.name);
+            assert_eq!(
+                app.status("observedResourceIndex"),
+                own_index,
+                "{}",
+                app.name
+            );
+        }
+    }
+}
+
+/// Earlier releases named the refused snapshot, or none.
+pub fn a_status_of_an_earlier_release_is_corrected(fixture: &mut Fixture) {
+    let app = placed(fixture, "earlier", Scope::Cluster, ROLLING);
+    app.write("v: '1'");
+    app.until_failed("Overridden");
+    let (bindings, fleet) = (app.bindings(), &mut fixture.fleet);
+    for name in ["\"earlier-1-snapshot\"", "null"] {
+        fleet.kill_hub();
+        for binding in &bindings {
+            let status = format!(r#"{{"status":{{"observedResourceSnapshotName":{name}}}}}"#);
+            fleet.kubectl(
+                "hub",
+                &format!("patch {binding} --subresource status --type merge -p {status}"),
+            );
+        }
+        fleet.start_hub();
+        windlass_tests::eventually("the bindings name what the clusters run", || {
+            let runs = |binding: &String| {
+                fleet.get("hub", binding, "{.status.observedResourceSnapshotName}")
+            };
+            bindings
+                .iter()
+                .all(|binding| runs(binding) == "earlier-0-snapshot")
+        });
+    }
+}
+
+pub fn a_silent_agent_keeps_its_index(fixture: &Fixture) {
+    let app = placed(fixture, "silent", Scope::Cluster, ROLLING);
+    fixture.agents.behave("member-2", Behaviour::Silent);
+    app.write("v: '1', k: hub");
+    app.until("the hub waits for the agent", || {
+        app.status("placementStatuses[*].conditions[?(@.type==\"Applied\")].status") == "True False"
+    });
+    assert_eq!(app.indexes(), "1 0");
+    fixture.agents.behave("member-2", Behaviour::Good);
+    app.until("both have the new version", || app.indexes() == "1 1");
+}
