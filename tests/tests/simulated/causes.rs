@@ -51,8 +51,9 @@ fn limited_rights_are_enough(fleet: &Fleet) {
     eventually("the row has the scheduler's message", || {
         row(fleet).starts_with("Deployment web/app can't be scheduled: 0/")
     });
-    let status = fleet.get("hub", "crp web", "{.status}");
-    assert!(!status.contains("WorkloadFailing"), "{status}");
+    let roll_up = fleet.get("hub", "crp web", "{.status.conditions}");
+    assert!(!roll_up.contains("WorkloadFailing"), "{roll_up}");
+    assert!(roll_up.contains("ResourceNotAvailableYet"), "{roll_up}");
 }
 
 fn a_missing_right_is_named(fleet: &Fleet) {
