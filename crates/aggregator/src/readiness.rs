@@ -103,7 +103,7 @@ impl Readiness {
             .as_ref()
             .and_then(|policy| policy.number_of_clusters);
         if is_true(decisive) && chain.count() == 1 && wanted != Some(0) {
-            let message = "No cluster is selected; windlass plan shows why";
+            let message = "No cluster is selected; to see why: windlass plan NAME";
             Self::new(State::Reconciling, "NoClusterSelected", message)
         } else if is_true(decisive) {
             with(State::Ready)

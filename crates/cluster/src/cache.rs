@@ -19,6 +19,7 @@ mod content;
 mod feed;
 mod field;
 mod object;
+pub mod once;
 mod outage;
 mod set;
 mod source;
@@ -55,6 +56,16 @@ pub struct Unreadable {
     pub metadata: Box<ObjectMeta>,
     /// Which field can't be read, and why. This does not quote texts from the object.
     pub error: String,
+}
+
+impl std::fmt::Display for Unreadable {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "{} {} can't be read: {}",
+            self.resource, self.key, self.error
+        )
+    }
 }
 
 /// One change of one object.

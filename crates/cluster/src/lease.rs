@@ -5,6 +5,7 @@
 //! | [`step`] | decides what to do next; pure |
 //! | [`gate`] | lets writes pass while this process holds the lease |
 //! | [`lead`] | a process that takes part, or is the leader without an election |
+//! | [`unused`] | marks an old lease that a running process does not use |
 //! | this one | reads and writes the lease as decided by [`step`] |
 //!
 //! If the API server of a leader is away, the leader stops writing, and continues when it can renew the lease. Its
@@ -13,6 +14,7 @@
 
 pub mod lead;
 pub mod step;
+pub mod unused;
 
 use std::future::Future;
 use std::sync::Arc;

@@ -10,8 +10,10 @@ use futures::future::BoxFuture;
 use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
+use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
+use windlass_cluster::lease::unused;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
 use windlass_plan::selection::rules::{ApiFilter, FilterError};
@@ -176,8 +178,15 @@ async fn work_until(
     let process = setup
         .start(&addresses, namespace, options.leader_election)
         .await?;
+    // The commands and the dashboard look for the lease only in the hub's namespace.
+    let renews_lease = options.leader_election.is_some() && namespace == HUB_NAMESPACE;
+    let client = process.setup.client.clone();
     let hub = Hub::new(options, &process, world)?;
-    process.run(&hub, shutdown).await
+    let work = process.run(&hub, shutdown);
+    match renews_lease {
+        true => work.await,
+        false => unused::mark_during(client, FIELD_MANAGER, HUB_NAMESPACE, work).await,
+    }
 }
 
 /// The connected parts of a hub.

@@ -197,8 +197,7 @@ impl World {
         let cluster = || self.clusters.unreadable().into_iter().find(serves);
         let object = owned.next().or_else(overrides).or_else(cluster)?;
         Some(format!(
-            "{} {} can't be read: {}; correct it, or install the hub version that wrote it",
-            object.resource, object.key, object.error
+            "{object}; correct it, or install the hub version that wrote it"
         ))
     }
 }

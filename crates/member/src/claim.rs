@@ -297,7 +297,7 @@ fn explain(
     let none = Claim::default();
     let claim = claim.unwrap_or(&none);
     let is_copy = uid_of(&claim.hub) == uid_of(me.hub);
-    let take = format!("windlass join {cluster} --take-over");
+    let take = format!("windlass join {cluster} --take-over --member-context CONTEXT");
     let (reason, message) = match verdict {
         Verdict::Ours | Verdict::Sign | Verdict::Contest => return None,
         Verdict::Contested => {
@@ -328,7 +328,8 @@ fn explain(
         Verdict::Lost => {
             let message = format!(
                 "another hub took over cluster {cluster}, and no hub claims it now; this hub changes nothing there; \
-                 to let this hub manage it: windlass join {cluster}; to give it up: windlass leave {cluster}"
+                 to let this hub manage it: windlass join {cluster} --member-context CONTEXT; to give it up: windlass \
+                 leave {cluster}"
             );
             (ANOTHER, message)
         }

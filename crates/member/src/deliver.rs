@@ -104,7 +104,7 @@ impl Member {
         match error {
             ApiError::NotFound(_) => Outcome {
                 unsupported: Some(format!(
-                    "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} again",
+                    "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} --member-context CONTEXT",
                     self.cluster
                 )),
                 retry: Some(UNPREPARED),

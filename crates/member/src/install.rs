@@ -163,7 +163,7 @@ const LETS_GO: &str = "request.resource.resource != 'appliedworks' || \
 const OWNS: &str = "deleting this AppliedWork also deletes the objects that a hub placed on this cluster; to keep the \
     objects, add --cascade=orphan; to delete them with their data, delete the placement on the hub";
 const KIND: &str = "deleting this CustomResourceDefinition also deletes all AppliedWorks and the objects that hubs \
-                    placed on this cluster; first remove the cluster from the fleet: windlass leave; to delete it \
+                    placed on this cluster; first remove the cluster from the fleet: windlass leave NAME; to delete it \
                     anyway, first delete ValidatingAdmissionPolicy windlass-appliedworks";
 
 #[cfg(test)]

@@ -269,7 +269,7 @@ pub(crate) fn belongs_to_another(work: &AppliedWork, namespace: &str) -> Option<
     (!theirs.is_empty() && theirs != namespace).then(|| {
         format!(
             "AppliedWork {} on cluster {} belongs to another member: this cluster is also in a fleet as {}; nothing \
-             was changed there; run windlass leave for one of the names; if that name no longer exists, release its \
+             was changed there; remove one of the names: windlass leave NAME; if that name no longer exists, release its \
              objects: kubectl delete appliedwork {0} --cascade=orphan",
             work.name_any(),
             cluster(namespace),

@@ -12,6 +12,7 @@ use windlass_api::raw::stored_size;
 use windlass_api::text::{count, cut, cut_counted, fit_middle};
 use windlass_render::manifest::ManifestId;
 
+use crate::binding_status::incomplete::{self, DIFF_INCOMPLETE, Omission};
 use crate::identifier::identifier_of;
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
@@ -168,7 +169,8 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
         return None;
     }
     let mut list = status.conditions.iter_mut().flatten().rev();
-    let last = list.find(|condition| condition.type_ != STATUS_REPORTED_BACK);
+    let last = list
+        .find(|condition| ![STATUS_REPORTED_BACK, DIFF_INCOMPLETE].contains(&&*condition.type_));
     if let Some(last) = last {
         let mut why = why.to_owned();
         fit_middle(&mut why, MESSAGE);
@@ -177,6 +179,7 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
         );
         last.message = and(&last.message, &more);
     }
+    incomplete::mark(&mut status, Omission::StatusRejected);
     Some(status)
 }
 

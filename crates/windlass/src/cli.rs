@@ -78,6 +78,24 @@ pub async fn require_hub(client: &Client, kubeconfig: &Files) -> Result<(), Fail
     listed.map_err(|(kind, error)| no_hub(kubeconfig, kind, &error))
 }
 
+/// As [`require_hub`], for a command about placements. A command in a namespace needs no rights outside it.
+pub async fn require_hub_for(
+    client: &Client,
+    kubeconfig: &Files,
+    is_namespaced: bool,
+) -> Result<(), Failure> {
+    match lists_hub_kinds(client).await {
+        Ok(()) => Ok(()),
+        Err((_, ApiError::Rejected(_))) if is_namespaced => Ok(()),
+        Err((_, error @ ApiError::Rejected(_))) => Err(format!(
+            "{}; if your rights are for one namespace, add -n NAMESPACE",
+            unreached(kubeconfig, &error)
+        )
+        .into()),
+        Err((kind, error)) => Err(no_hub(kubeconfig, kind, &error)),
+    }
+}
+
 /// Lists the kinds that every hub has. The error names the first one that fails.
 pub async fn lists_hub_kinds(client: &Client) -> Result<(), (&'static str, ApiError)> {
     let clusters = lists::<windlass_api::member::MemberCluster>(client).await;

@@ -7,7 +7,6 @@ use futures::{FutureExt, Stream, StreamExt, stream};
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::Stage;
 use windlass_api::placement::PatchDetail;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
@@ -16,18 +15,18 @@ use windlass_cluster::{ApiError, Gate};
 use windlass_hub::preview::Target;
 use windlass_member::preview::{ObjectPreview, Question};
 use windlass_member::{Desired, Member, MemberOptions};
+use windlass_plan::binding_status::incomplete::lists_all_differences;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::identifier::id_of;
-use windlass_plan::lists;
 use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::render::Refusal;
 use windlass_plan::works::names as works;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 
 use crate::members::{Members, Use, unanswered};
+use crate::same_hub;
 
 /// Clusters that are compared at the same time.
 const CLUSTERS_AT_ONCE: usize = 16;
@@ -84,7 +83,13 @@ impl Comparison<'_> {
         };
         let answer = match (target.manifests, client) {
             (Err(Refusal::Override(why) | Refusal::Content(why)), _) => Err(why),
-            (Ok(_), Err(why)) => return reported(cluster, target.status.unwrap_or_default(), &why),
+            (Ok(_), Err(why)) => {
+                let why = format!(
+                    "{why}; {}",
+                    own_credentials(&ObjectKey::of(self.placement), &cluster)
+                );
+                return reported(cluster, target.status.unwrap_or_default(), &why);
+            }
             (Ok(manifests), Ok(client)) => {
                 let answer = self.ask(&cluster, client, manifests).await;
                 answer.map_err(|error| unanswered(&cluster, &error))
@@ -137,13 +142,17 @@ impl Comparison<'_> {
     }
 }
 
+/// The advice for a user who can't use the hub's credentials for a cluster.
+pub fn own_credentials(placement: &ObjectKey, cluster: &str) -> String {
+    format!(
+        "to compare with your own credentials: windlass diff {placement} --cluster {cluster} --member-kubeconfig FILE{}",
+        same_hub::flags()
+    )
+}
+
 /// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
 pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
-    let conditions = status.conditions.unwrap_or_default();
-    let is_complete = is_true(&conditions, Stage::DiffReported.as_str())
-        && !conditions
-            .iter()
-            .any(|condition| condition.message.ends_with(lists::OMITTED));
+    let is_complete = lists_all_differences(&status);
     let drifted = status.drifted_placements.into_iter().flatten();
     let diffed = status.diffed_placements.into_iter().flatten();
     let all = drifted
@@ -153,9 +162,7 @@ pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
         reported: all
             .map(|(id, fields)| (id_of(&id), fields.unwrap_or_default()))
             .collect(),
-        error: (!is_complete).then(|| {
-            format!("{why}; run windlass diff with --cluster {cluster} --member-kubeconfig FILE")
-        }),
+        error: (!is_complete).then(|| why.to_owned()),
         objects: Vec::new(),
         cluster,
     }

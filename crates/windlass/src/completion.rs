@@ -15,6 +15,7 @@ use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
 use windlass_cluster::clock;
 
 use crate::cli::{self, Failure};
+use crate::reference::{PLACEMENTS, RUNS, Reference};
 use crate::{connection, members};
 
 /// The script sets this variable to the name of its shell.
@@ -147,13 +148,23 @@ fn with_names(command: Command) -> Command {
 }
 
 impl Names {
-    /// `crp/` or `rp/`, if the name of a placement that is being completed starts with it.
-    fn prefix(self, words: &[String]) -> &'static str {
-        match (self, words.last().and_then(|word| word.split_once('/'))) {
-            (Self::Placements, Some(("crp", _))) => "crp/",
-            (Self::Placements, Some(("rp", _))) => "rp/",
-            _ => "",
-        }
+    /// What the unfinished name of a placement or run has up to its last slash, and the namespace to list.
+    /// `chosen` is the value of `-n`. None if the word can't be completed.
+    fn prefix(self, words: &[String], chosen: Option<String>) -> Option<(String, Option<String>)> {
+        let kinds = match self {
+            Self::Placements => &PLACEMENTS,
+            Self::Runs => &RUNS,
+            _ => return Some((String::new(), chosen)),
+        };
+        let Some((start, _)) = words.last()?.rsplit_once('/') else {
+            return Some((String::new(), chosen));
+        };
+        let reference = Reference::parse(&format!("{start}/name"), kinds).ok()?;
+        let namespace = match reference.scope {
+            Some(Scope::Cluster) => None,
+            _ => Some(reference.namespace.or(chosen)?),
+        };
+        Some((format!("{start}/"), namespace))
     }
 
     /// Reads the names from the hub that the command line has chosen so far.
@@ -174,12 +185,11 @@ impl Names {
             },
         );
         let files = connection::files(path.as_deref(), None);
-        let prefix = self.prefix(&words);
         let namespace = setting(&["--namespace", "-n"], &["WINDLASS_NAMESPACE"])
-            .filter(|name| !name.is_empty() && prefix != "crp/");
-        if namespace.is_none() && prefix == "rp/" {
+            .filter(|name| !name.is_empty());
+        let Some((prefix, namespace)) = self.prefix(&words, namespace) else {
             return Ok(Vec::new());
-        }
+        };
         let scope = Scope::of_namespace(namespace.as_deref());
         let (kind, namespace) = match self {
             Self::Contexts => {

@@ -22,6 +22,18 @@ impl Connection {
     pub fn files(&self) -> Files {
         files(self.kubeconfig.as_deref(), self.context.as_deref())
     }
+
+    /// The namespace that the context sets, if it sets one.
+    pub fn namespace(&self) -> Option<String> {
+        let config = self.files().read().ok()?;
+        let mut contexts = config.contexts.into_iter();
+        let current =
+            contexts.find(|context| Some(&context.name) == config.current_context.as_ref())?;
+        current
+            .context?
+            .namespace
+            .filter(|namespace| !namespace.is_empty())
+    }
 }
 
 /// The hub, in commands about member clusters.
@@ -59,19 +71,28 @@ pub struct MemberConnection {
 
 impl MemberConnection {
     /// There is no default, because the current context is usually the hub.
+    pub fn require(&self) -> Result<(), Failure> {
+        match (&self.member_kubeconfig, &self.member_context) {
+            (None, None) => Err(no_member()),
+            _ => Ok(()),
+        }
+    }
+
     pub fn files(&self, hub: &Files) -> Result<Files, Failure> {
         let chosen = member(
             hub,
             self.member_kubeconfig.as_deref(),
             self.member_context.as_deref(),
         );
-        let files = chosen.ok_or_else(|| {
-            Exit::usage("choose the member with --member-context or --member-kubeconfig")
-        })?;
+        let files = chosen.ok_or_else(no_member)?;
         // Report a mistyped name before anything changes.
         files.read()?;
         Ok(files)
     }
+}
+
+fn no_member() -> Failure {
+    Exit::usage("choose the member with --member-context or --member-kubeconfig").into()
 }
 
 /// A file, or kubectl's files, with a context.

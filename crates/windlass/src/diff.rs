@@ -2,24 +2,29 @@
 
 pub mod text;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use futures::StreamExt;
+use futures::stream::{self, BoxStream};
+use kube::ResourceExt;
 use prometheus::Registry;
+use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Placement;
 use windlass_api::text::count;
 use windlass_cluster::{ConnectOptions, RequestCounter, connect};
-use windlass_hub::preview::{self, HubState, Proposal};
+use windlass_hub::preview::tenant::{self, Visible};
+use windlass_hub::preview::{self, HubState, Proposal, Target};
 use windlass_member::preview::Question;
 
 use crate::cli::{self, Exit, Failure, api_failure};
-use crate::comparison::{Comparison, Objects};
+use crate::comparison::{Compared, Comparison, Objects, own_credentials, reported};
 use crate::connection::{self, Connection};
-use crate::members::Members;
+use crate::members::{Members, no_cluster};
 use crate::placeable::Placeable;
 use crate::plan::{existing, reader};
 use crate::table::line;
+use crate::{reference, same_hub, status};
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
@@ -30,7 +35,7 @@ Lines with - are on the cluster, and lines with + are on the hub. The command ch
 
 Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
 pub struct Args {
-    /// Name of the placement; for a ResourcePlacement, NAMESPACE/NAME, or NAME with -n.
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     placement: String,
     /// Namespace of a ResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
@@ -69,21 +74,17 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 
 /// Returns whether anything differs.
 async fn print_differences(args: &Args) -> Result<bool, Failure> {
-    let hub = reader(&args.connection.files(), &Registry::new()).await?;
-    let state = read(&hub, args).await?;
-    let mut targets = preview::targets(&state).map_err(ToString::to_string)?;
-    let key = state.picture.key();
-    if let Some(cluster) = &args.cluster {
-        targets.retain(|name, _| name == cluster);
-        if targets.is_empty() {
-            return Err(format!(
-                "placement {key} does not select cluster {cluster}; windlass plan says why"
-            )
-            .into());
-        }
-    } else if targets.is_empty() {
-        eprintln!("windlass: placement {key} selects no cluster");
-    }
+    let namespace = args.namespace.as_deref().unwrap_or_default();
+    let key = reference::placement(&args.placement, namespace, &args.connection)?;
+    let hub = reader(
+        &args.connection.files(),
+        &Registry::new(),
+        !key.namespace.is_empty(),
+    )
+    .await?;
+    let visible = read(&hub, &key, args).await?;
+    let state = &visible.state;
+    let targets = targets(&visible, args.cluster.as_deref())?;
     let (file, context) = (
         args.member_kubeconfig.as_deref(),
         args.member_context.as_deref(),
@@ -103,8 +104,74 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
         members: Members::new(&hub, state.picture.clusters.clone())?,
         member,
     };
+    let Some(refusal) = &visible.refusal else {
+        return print(comparison.all(targets).boxed()).await;
+    };
+    if comparison.member.is_some() && !tenant::may_be_overridden(state) {
+        return print(comparison.all(targets).boxed()).await;
+    }
+    eprintln!(
+        "windlass: this is the last report of each cluster: {}",
+        line(refusal)
+    );
+    print(stream::iter(from_statuses(state, targets)).boxed()).await
+}
+
+/// What each chosen cluster should have.
+fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, Target>, Failure> {
+    let (state, key) = (&visible.state, visible.state.picture.key());
+    let targets = match visible.refusal {
+        None => preview::targets(state),
+        Some(_) => tenant::targets(state),
+    };
+    let mut targets = targets.map_err(ToString::to_string)?;
+    let Some(cluster) = cluster else {
+        if targets.is_empty() {
+            eprintln!("windlass: placement {key} selects no cluster");
+        }
+        return Ok(targets);
+    };
+    targets.retain(|name, _| name == cluster);
+    if !targets.is_empty() {
+        return Ok(targets);
+    }
+    let mut known = state.picture.clusters.iter();
+    if visible.refusal.is_none() && !known.any(|known| known.name_any() == cluster) {
+        return Err(no_cluster(cluster).into());
+    }
+    let flags = same_hub::flags();
+    Err(format!("placement {key} does not select cluster {cluster}; to see its clusters: windlass plan {key}{flags}").into())
+}
+
+/// The results for a user who can't read the clusters. Only `Ready` shows such a user that no override is pending.
+fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
+    let placement = &state.picture.placement;
+    let of_conditions = || Readiness::of(placement, &placement.status.clone().unwrap_or_default());
+    let readiness = Readiness::reported(placement).unwrap_or_else(of_conditions);
+    let doubt = (readiness.state != State::Ready).then(|| {
+        format!(
+            "the placement is not ready, so the status may be outdated: {}",
+            readiness.message
+        )
+    });
+    let one = |(cluster, target): (String, Target)| {
+        let why = match tenant::may_be_overridden(state) {
+            true => "overrides depend on the cluster's labels, so only a user who can read them can compare more".to_owned(),
+            false => own_credentials(&state.picture.key(), &cluster),
+        };
+        let why = format!(
+            "the status lists all differences only with ReportDiff, and within its limits; {why}"
+        );
+        let mut compared = reported(cluster, target.status.unwrap_or_default(), &why);
+        compared.error = compared.error.or_else(|| doubt.clone());
+        compared
+    };
+    targets.into_iter().map(one).collect()
+}
+
+/// Returns whether anything differs.
+async fn print(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
     let (mut differs, mut incomplete) = (false, 0);
-    let mut results = comparison.all(targets);
     while let Some(compared) = results.next().await {
         let text = text::of(&compared);
         differs |= !text.is_empty();
@@ -134,20 +201,15 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     }
 }
 
-async fn read(hub: &kube::Client, args: &Args) -> Result<HubState, Failure> {
-    let given = (
-        args.namespace.as_deref().unwrap_or_default(),
-        &*args.placement,
-    );
-    let (namespace, name) = args.placement.split_once('/').unwrap_or(given);
-    let key = ObjectKey::namespaced(namespace, name);
-    let kind = Placement::default().within(namespace).kind_text();
-    let placement = existing(hub, &key).await?;
-    let placement = placement
-        .ok_or_else(|| format!("there is no {kind} {key}; windlass status lists the placements"))?;
+async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visible, Failure> {
+    let (name, flags) = (status::text(key), same_hub::flags());
+    let placement = existing(hub, key).await?;
+    let placement = placement.ok_or_else(|| {
+        format!("there is no {name}; to list the placements: windlass status{flags}")
+    })?;
     if placement.metadata.deletion_timestamp.is_some() {
         return Err(format!(
-            "{kind} {key} is being deleted; windlass plan shows what happens to its objects"
+            "{name} is being deleted; to see what happens to its objects: windlass plan {key}{flags}"
         )
         .into());
     }
@@ -156,6 +218,6 @@ async fn read(hub: &kube::Client, args: &Args) -> Result<HubState, Failure> {
         exists: true,
         filter: args.placeable.filter()?,
     };
-    let state = preview::read(hub, proposal).await;
+    let state = tenant::read(hub, proposal).await;
     state.map_err(|error| api_failure("reading the hub", &error))
 }

@@ -8,13 +8,15 @@ use kube::runtime::watcher;
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
+use windlass_api::ObjectKey;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Cache, CacheOptions, Change, KindOf, clock};
 
 use crate::cli::{Failure, api_failure};
 use crate::screen::Screen;
+use crate::table::line;
 
-/// How often ages are redrawn on a terminal.
+/// How often to redraw. No event reports a higher age, or that an object has become unreadable.
 const REDRAW: Duration = Duration::from_secs(1);
 /// How often to check whether the first answer is in.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(25);
@@ -35,6 +37,17 @@ where
     };
     let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
     Cache::start(cache, api, only, options)
+}
+
+/// The watched object, if it exists. If it can't be read, the cache has an outdated state or none.
+pub fn current<K>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Failure>
+where
+    K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+{
+    match cache.unreadable().iter().find(|object| object.key == *key) {
+        Some(object) => Err(line(&object.to_string()).into()),
+        None => Ok(cache.get(key)),
+    }
 }
 
 /// Waits for the first answer to a watch. A rejection ends the wait at once, an outage ends it at `until`.
@@ -73,7 +86,7 @@ pub enum Progress {
     Over,
 }
 
-/// Calls `check` to redraw after each change, and each second on a terminal, until the operation is done.
+/// Calls `check` to redraw after each change and each second, until the operation is done.
 pub async fn on_screen(
     mut changes: watch::Receiver<()>,
     mut screen: Screen,
@@ -84,8 +97,7 @@ pub async fn on_screen(
         let (pause, settles) = match check(&mut screen)? {
             Progress::Over => return Ok(()),
             Progress::Settles(pause) => (pause, true),
-            Progress::Open if screen.is_terminal => (REDRAW, false),
-            Progress::Open => (Duration::MAX, false),
+            Progress::Open => (REDRAW, false),
         };
         let is_quiet = tokio::time::timeout(pause, changes.changed())
             .await

@@ -74,6 +74,13 @@ pub struct Args {
     timeout: Duration,
 }
 
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        self.marks.check()?;
+        self.member.require()
+    }
+}
+
 /// A name that a MemberCluster, and a label, may have.
 fn cluster_name(text: &str) -> Result<String, String> {
     if text.len() < 64 && names::is_object_name(text) {
@@ -86,7 +93,6 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let name = &args.name;
     cli::warn_if_set("take-over", args.take_over);
     cli::warn_if_set("replace", args.replace);
-    args.marks.check()?;
     let member = args.member.files(&args.hub.files())?;
     let hub = cli::hub(args.hub.files(), FIELD_MANAGER).await?;
     wait_until_left(&hub, name, args.timeout).await?;
@@ -135,7 +141,8 @@ fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
         return Ok(());
     };
     Err(format!(
-        "{name} {state}; to let the hub deliver to it instead: windlass migrate {name} --to push{flags}"
+        "{name} {state}; to let the hub deliver to it instead: windlass migrate {name} --to push \
+         --member-context CONTEXT{flags}"
     )
     .into())
 }

@@ -34,6 +34,9 @@ pub struct Args {
     /// the hub waits for its --force-delete-wait-time.
     #[arg(long)]
     force: bool,
+    /// Succeed if the cluster is not in the fleet, for example because it has already left.
+    #[arg(long)]
+    ignore_not_found: bool,
     /// How long to wait: 120, 120s or 2m.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = cli::seconds)]
     timeout: Duration,
@@ -52,7 +55,11 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .await
         .map_err(|e| api_failure("updating the MemberCluster", &e))?;
     let Some(cluster) = cluster else {
-        print_line(&format!("{} is not in the fleet", args.name));
+        let absent = format!("{} is not in the fleet", args.name);
+        if !args.ignore_not_found {
+            return Err(absent.into());
+        }
+        print_line(&absent);
         return Ok(());
     };
     let watch = LeaveWatch::start(&hub, &cluster).await?;
@@ -259,7 +266,8 @@ fn still_there(name: &str, timeout: Duration, last: Option<&str>) -> String {
     let why = last.unwrap_or("the hub has not started on it yet; is the hub running?");
     let flags = same_hub::flags();
     format!(
-        "{name} has not left within {} s: {why}\nThe hub keeps trying; to check again: windlass leave {name}{flags}\n\
+        "{name} has not left within {} s: {why}\nThe hub keeps trying; to check again: windlass leave {name} \
+         --ignore-not-found{flags}\n\
          If the cluster will not come back: windlass leave {name} --force{flags}",
         timeout.as_secs()
     )

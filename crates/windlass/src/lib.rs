@@ -32,13 +32,17 @@ mod peer_flags;
 mod placeable;
 mod plan;
 mod recover;
+mod reference;
 mod rollback;
 mod run;
 mod same_hub;
 mod screen;
 mod status;
+#[cfg(test)]
+mod suggestions_test;
 mod table;
 mod uncordon;
+mod unreadable;
 mod wait;
 
 use std::panic::AssertUnwindSafe;
@@ -103,7 +107,18 @@ enum Command {
 }
 
 impl Command {
+    /// Checks for required arguments that the parser does not know as such.
+    fn check(&self) -> Result<(), cli::Failure> {
+        match self {
+            Self::Join(args) => args.check(),
+            Self::Migrate(args) => args.check(),
+            Self::Plan(args) => args.check(),
+            _ => Ok(()),
+        }
+    }
+
     async fn run(self) -> Result<(), cli::Failure> {
+        self.check()?;
         match self {
             Self::Completion(args) => completion::run(&args),
             Self::Convert(args) => convert::run(&args),

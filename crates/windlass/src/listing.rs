@@ -16,12 +16,14 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::text;
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 
 use crate::cli::{Failure, api_failure};
 use crate::follow;
 use crate::output::{self, Output};
-use crate::table::table;
+use crate::table::{cells, table};
+use crate::unreadable::Entry;
 
 /// One object in every format.
 #[derive(Clone, PartialEq)]
@@ -31,7 +33,7 @@ pub struct Row {
     pub view: Value,
 }
 
-/// Makes the row of an object at a time; none if the list omits it.
+/// Makes the row of an object at a time; none if the list omits it. The error says why it can't be read.
 type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<Row>, Failure> + Sync);
 
 /// What to watch, and how to print it.
@@ -41,6 +43,8 @@ pub struct Listing<'a> {
     pub namespace: &'a str,
     pub name: Option<&'a str>,
     pub heading: Vec<String>,
+    /// The field of a view that has the object's name.
+    pub name_field: &'static str,
     pub describe: Describe<'a>,
     pub output: Output,
 }
@@ -60,6 +64,22 @@ impl Listing<'_> {
             format!("the watch timed out after {seconds} s")
         })
         .await
+    }
+
+    /// The row of an object that can't be read, and the warning about it.
+    fn unreadable(&self, kind: &ApiResource, key: &ObjectKey, error: &Failure) -> (Row, String) {
+        let entry = Entry {
+            kind: kind.clone(),
+            name_field: self.name_field,
+            key: key.clone(),
+            error: error.to_string(),
+        };
+        let row = Row {
+            name: entry.name(),
+            cells: cells([&key.to_string(), "unreadable"]),
+            view: entry.view(),
+        };
+        (row, entry.text())
     }
 
     async fn print_changes(&self, client: &Client) -> Result<(), Failure> {
@@ -101,8 +121,8 @@ impl Listing<'_> {
 }
 
 /// An object with its type. Caches decode texts, too, so this needs no second decoder for the type.
-pub fn typed<K: DeserializeOwned>(object: &Value) -> serde_json::Result<K> {
-    serde_json::from_str(&object.to_string())
+pub fn typed<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
+    once::decode(&object.to_string())
 }
 
 /// What is known of one kind.
@@ -159,14 +179,29 @@ impl<'a> Printer<'a> {
                 let mut object = serde_json::to_value(object)?;
                 object["apiVersion"] = kind.api_version.as_str().into();
                 object["kind"] = kind.kind.as_str().into();
-                let Some(mut row) = (self.listing.describe)(&object, Timestamp::UNIX_EPOCH)? else {
+                let described = (self.listing.describe)(&object, Timestamp::UNIX_EPOCH);
+                let (row, problem) = match described {
+                    Ok(row) => (row, None),
+                    Err(error) => {
+                        let (row, problem) = self.listing.unreadable(kind, &key, &error);
+                        (Some(row), Some(problem))
+                    }
+                };
+                let Some(mut row) = row else {
                     return Ok(());
                 };
                 if self.listing.output.is_text() {
                     row.view = Value::Null;
                 }
-                if source.known.insert(key, row.clone()) != Some(row) {
-                    self.pending.extend((self.listing.describe)(&object, now)?);
+                if source.known.insert(key, row.clone()).as_ref() == Some(&row) {
+                    return Ok(());
+                }
+                match problem {
+                    Some(problem) => {
+                        eprintln!("windlass: {problem}");
+                        self.pending.push(row);
+                    }
+                    None => self.pending.extend((self.listing.describe)(&object, now)?),
                 }
             }
         }
@@ -224,7 +259,6 @@ mod tests {
     use windlass_api::scoped::Placement;
 
     use super::*;
-    use crate::table::cells;
 
     #[test]
     fn only_changes_are_printed_even_after_a_new_list() {
@@ -233,7 +267,11 @@ mod tests {
             namespace: "team",
             name: None,
             heading: cells(["NAME", "STATE"]),
+            name_field: "name",
             describe: &|object, _| {
+                if object["state"] == "odd" {
+                    return Err("state: unknown variant".into());
+                }
                 let texts = [&object["metadata"]["name"], &object["state"]]
                     .map(|text| text.as_str().unwrap());
                 Ok(Some(Row {
@@ -256,6 +294,9 @@ mod tests {
             (Event::InitApply(object("db", "down")), ""),
             (Event::InitDone, "website   deleted\n"),
             (Event::Delete(object("db", "down")), "db        deleted\n"),
+            (Event::Apply(object("db", "odd")), "db        unreadable\n"),
+            (Event::Apply(object("db", "odd")), ""),
+            (Event::Apply(object("db", "up")), "db        up\n"),
         ] {
             printer.note(0, event, Timestamp::UNIX_EPOCH).unwrap();
             assert_eq!(printer.take().unwrap(), expected);

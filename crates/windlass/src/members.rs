@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{ListParams, ObjectList, PartialObjectMeta, Resource};
+use kube::api::{ListParams, PartialObjectMeta, Resource};
 use kube::{Api, Client, ResourceExt};
 use prometheus::Registry;
 use serde::de::DeserializeOwned;
@@ -12,8 +12,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::cache::once;
 use windlass_cluster::{
-    ApiError, ConnectOptions, RequestCounter, connect, parse_stored_kubeconfig,
+    ApiError, ConnectOptions, RequestCounter, Unreadable, connect, parse_stored_kubeconfig,
 };
 use windlass_hub::members::claims::is_the_hub;
 use windlass_member::claim::Elsewhere;
@@ -31,6 +32,8 @@ pub struct Members {
     hub: Client,
     /// Every member cluster, by name.
     pub clusters: Vec<Arc<MemberCluster>>,
+    /// The member clusters that can't be read.
+    pub unreadable: Vec<Unreadable>,
     requests: RequestCounter,
 }
 
@@ -47,10 +50,13 @@ impl Members {
     /// # Errors
     /// When they can't be listed.
     pub async fn of(hub: &Client) -> Result<Self, Failure> {
-        let clusters = list::<MemberCluster>(&Api::all(hub.clone()), None)
+        let found = once::list::<MemberCluster>(&Api::all(hub.clone()), None)
             .await
             .map_err(|error| api_failure("reading the member clusters", &error))?;
-        Self::new(hub, clusters.into_iter().map(Arc::new).collect())
+        Ok(Self {
+            unreadable: found.unreadable,
+            ..Self::new(hub, found.objects.into_iter().map(Arc::new).collect())?
+        })
     }
 
     /// As [`Self::of`], for a caller that has already listed them.
@@ -59,6 +65,7 @@ impl Members {
         Ok(Self {
             hub: hub.clone(),
             clusters,
+            unreadable: Vec::new(),
             requests: RequestCounter::new(&Registry::new())?,
         })
     }
@@ -68,6 +75,17 @@ impl Members {
         self.clusters
             .iter()
             .find(|cluster| cluster.name_any() == name)
+    }
+
+    /// The cluster of that name, or why there is none.
+    pub fn require(&self, name: &str) -> Result<&Arc<MemberCluster>, String> {
+        self.get(name).ok_or_else(|| {
+            let unreadable = self
+                .unreadable
+                .iter()
+                .find(|cluster| cluster.key.name == name);
+            unreadable.map_or_else(|| no_cluster(name), ToString::to_string)
+        })
     }
 
     /// A client for the hub.
@@ -85,9 +103,7 @@ impl Members {
     /// # Errors
     /// Why there is none, in words for a person.
     pub async fn connect(&self, name: &str, to: Use) -> Result<Client, String> {
-        let cluster = self
-            .get(name)
-            .ok_or_else(|| format!("there is no member cluster {name}"))?;
+        let cluster = self.require(name)?;
         if !is_push(cluster) {
             return Err(format!(
                 "cluster {name} has an agent, so the hub has no credentials for it"
@@ -106,7 +122,9 @@ impl Members {
                 error.message()
             )
         })?;
-        let unusable = |why: &str| format!("{place}: {why}; run windlass join {name} again");
+        let unusable = |why: &str| {
+            format!("{place}: {why}; run windlass join {name} --member-context CONTEXT")
+        };
         let secret = found.ok_or_else(|| unusable("it does not exist"))?;
         let bytes = secret
             .data
@@ -124,12 +142,17 @@ impl Members {
     }
 }
 
+/// The error for a mistyped cluster.
+pub fn no_cluster(name: &str) -> String {
+    format!("there is no member cluster {name}")
+}
+
 /// What could not be asked of a member, in words for a person.
 pub fn unanswered(cluster: &str, error: &ApiError) -> String {
     let hint = match error {
         ApiError::Unauthorized(_) => {
             format!(
-                "; the cluster rejected the hub's credentials: run windlass join {cluster} again"
+                "; the cluster rejected the hub's credentials: run windlass join {cluster} --member-context CONTEXT"
             )
         }
         _ => String::new(),
@@ -140,20 +163,18 @@ pub fn unanswered(cluster: &str, error: &ApiError) -> String {
     )
 }
 
-/// Every object, page by page.
+/// Every object, for a decision that needs all of them.
 ///
 /// # Errors
-/// See [`ApiError`].
+/// See [`ApiError`]. An object that can't be read is an error, too.
 pub async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<K>, ApiError>
 where
-    K: Resource + Clone + DeserializeOwned + std::fmt::Debug,
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let mut params = ListParams::default().limit(PAGE);
-    params.label_selector = label.map(str::to_owned);
-    pages(params, |params| async move { api.list(&params).await }).await
+    once::list(api, label).await?.complete()
 }
 
-/// Like [`list`], but reads only the metadata.
+/// The metadata of every object, page by page.
 ///
 /// # Errors
 /// See [`ApiError`].
@@ -161,24 +182,12 @@ pub async fn list_metadata<K>(api: &Api<K>) -> Result<Vec<PartialObjectMeta<K>>,
 where
     K: Resource + Clone + DeserializeOwned + std::fmt::Debug,
 {
-    let params = ListParams::default().limit(PAGE);
-    pages(
-        params,
-        |params| async move { api.list_metadata(&params).await },
-    )
-    .await
-}
-
-async fn pages<T: Clone, F>(
-    mut params: ListParams,
-    page: impl Fn(ListParams) -> F,
-) -> Result<Vec<T>, ApiError>
-where
-    F: Future<Output = kube::Result<ObjectList<T>>>,
-{
-    let mut all = Vec::new();
+    let (mut all, mut params) = (Vec::new(), ListParams::default().limit(PAGE));
     loop {
-        let page = page(params.clone()).await.map_err(ApiError::from_kube)?;
+        let page = api
+            .list_metadata(&params)
+            .await
+            .map_err(ApiError::from_kube)?;
         all.extend(page.items);
         match page.metadata.continue_.filter(|token| !token.is_empty()) {
             Some(token) => params = params.continue_token(&token),
@@ -201,10 +210,21 @@ pub fn claimed_by_another(
         return None;
     }
     Some(format!(
-        "cluster {} is managed by another hub, {}; to let this hub manage it: windlass join {0} --take-over",
+        "cluster {} is managed by another hub, {}; to let this hub manage it: windlass join {0} --take-over \
+         --member-context CONTEXT",
         cluster.name_any(),
         claim.whose()
     ))
+}
+
+/// The placement that an unreadable binding belongs to.
+pub fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
+    let name = binding
+        .metadata
+        .labels
+        .as_ref()?
+        .get(labels::PARENT_PLACEMENT)?;
+    Some(ObjectKey::namespaced(&binding.key.namespace, name))
 }
 
 /// The placement that an AppliedWork says it is of; none before there were labels.

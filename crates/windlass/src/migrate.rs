@@ -51,6 +51,15 @@ pub struct Args {
     timeout: Duration,
 }
 
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        match self.to {
+            Mode::Push => self.member.require(),
+            Mode::Pull => Ok(()),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Mode {
     /// The hub delivers.

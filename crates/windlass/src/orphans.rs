@@ -102,6 +102,13 @@ impl Which {
         {
             return Err(unasked.error.clone().into());
         }
+        if let Some(unreadable) = found.unreadable.first() {
+            return Err(format!(
+                "{}; it may own the same objects, so nothing was changed",
+                line(unreadable)
+            )
+            .into());
+        }
         let is_it = |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
         found.orphans.iter().find(is_it).ok_or_else(|| {
             format!(
@@ -138,6 +145,9 @@ struct Listed<'a> {
     bindings: Vec<IdleView<'a>>,
     /// Clusters of which nothing is known.
     unasked: &'a [Unasked],
+    /// Bindings and AppliedWorks that can't be read.
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    unreadable: &'a [String],
 }
 
 #[derive(Serialize)]
@@ -169,6 +179,7 @@ async fn list(args: List) -> Result<(), Failure> {
         orphans: found.orphans.iter().map(View::of).collect(),
         bindings: found.idle.iter().map(IdleView::of).collect(),
         unasked: &found.unasked,
+        unreadable: &found.unreadable,
     };
     let names = found
         .orphans
@@ -224,7 +235,10 @@ impl<'a> View<'a> {
 fn text(found: &Found) -> String {
     let mut text = String::new();
     if found.orphans.is_empty() {
-        text += "there are no orphans\n";
+        text += match found.unreadable.is_empty() {
+            true => "there are no orphans\n",
+            false => "there are no orphans among the objects that can be read\n",
+        };
     } else {
         let mut rows = vec![cells([
             "CLUSTER",
@@ -251,6 +265,9 @@ fn text(found: &Found) -> String {
     }
     for Unasked { cluster, error } in &found.unasked {
         text += &format!("checking {cluster} failed: {}\n", line(error));
+    }
+    for unreadable in &found.unreadable {
+        text += &(line(unreadable) + "\n");
     }
     text
 }

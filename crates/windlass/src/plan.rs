@@ -3,6 +3,7 @@
 pub mod deletions;
 pub mod ending;
 pub mod input;
+mod outline;
 pub mod proposal;
 mod switch;
 pub mod text;
@@ -14,21 +15,25 @@ use std::sync::Arc;
 use kube::{Api, Client};
 use prometheus::Registry;
 use serde::Serialize;
+use serde_json::Value;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, Time};
 use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::Files;
-use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, clock, connect};
+use windlass_cluster::{ConnectOptions, RequestCounter, clock, connect};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::deletions::Deletion;
-use windlass_hub::preview::{self, Preview, Proposal};
+use windlass_hub::preview::tenant::{self, Outline};
+use windlass_hub::preview::{self, HubState, Preview, Proposal};
 
 use self::input::Input;
 use crate::cli::{self, Failure, api_failure};
 use crate::connection::Connection;
 use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
+use crate::reference::{PLACEMENTS, Reference};
+use crate::{status, unreadable};
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
@@ -40,7 +45,8 @@ use crate::placeable::Placeable;
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
 pub struct Args {
-    /// Name of an existing placement; not needed with --file, unless the file contains several.
+    /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Not needed with --file, unless the file
+    /// contains several.
     placement: Option<String>,
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
@@ -71,12 +77,45 @@ pub struct Args {
     placeable: Placeable,
 }
 
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        match (&self.placement, &self.file) {
+            (None, None) => Err(proposal::UNNAMED.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The namespace that the arguments choose for the placement. `rp/app` may leave that to its manifest.
+    fn namespace(
+        &self,
+        named: Option<&Reference>,
+        manifests: &[Value],
+    ) -> Result<Option<String>, Failure> {
+        let chosen = self.namespace.as_deref();
+        let Some(named) = named.filter(|named| !named.is_bare()) else {
+            return Ok(chosen.map(str::to_owned));
+        };
+        let mut own = manifests.iter().map(|manifest| &manifest["metadata"]);
+        let of_manifest = own.find_map(|own| {
+            own["namespace"]
+                .as_str()
+                .filter(|_| own["name"] == *named.name)
+        });
+        let chosen = chosen.or(of_manifest.filter(|_| named.namespace.is_none()));
+        let key = named.key(chosen.unwrap_or_default(), &self.connection)?;
+        Ok(Some(key.namespace).filter(|namespace| !namespace.is_empty()))
+    }
+}
+
 /// The view model of a plan. The command prints it, and the dashboard draws it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct View {
     #[serde(flatten)]
     pub preview: Preview,
+    /// In place of the decisions, for a user who can't read the clusters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outline: Option<Outline>,
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     switch_to_apply: Vec<switch::Switch>,
@@ -120,8 +159,48 @@ impl View {
             );
             others.push(other);
         }
-        let live = preview::read(client, proposal).await;
-        let live = live.map_err(|error| api_failure("reading the hub", &error))?;
+        let visible = tenant::read(client, proposal).await;
+        let visible = visible.map_err(|error| api_failure("reading the hub", &error))?;
+        let mut view = match visible.refusal {
+            None => Self::of_fleet(client, visible.state, others).await?,
+            Some(refusal) => Self::of_namespace(client, visible.state, others, &refusal).await?,
+        };
+        view.warnings.splice(..0, warnings);
+        Ok(view)
+    }
+
+    /// What does not depend on the clusters.
+    async fn of_namespace(
+        client: &Client,
+        live: HubState,
+        others: Vec<Proposal>,
+        refusal: &str,
+    ) -> Result<Self, Failure> {
+        let mut preview = preview::preview(&live, clock::now());
+        // These decisions are about stand-ins.
+        let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
+        preview.scheduled.take_if(|_| outline.is_some());
+        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
+        let mut deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
+        deletions
+            .objects
+            .retain(|deletion| deletion.effect.cause != "override");
+        deletions.warnings.insert(0, outline::warning(refusal));
+        Ok(Self {
+            preview,
+            outline,
+            switch_to_apply: Vec::new(),
+            deletions: deletions.objects,
+            warnings: deletions.warnings,
+        })
+    }
+
+    async fn of_fleet(
+        client: &Client,
+        live: HubState,
+        others: Vec<Proposal>,
+    ) -> Result<Self, Failure> {
+        let mut warnings = Vec::new();
         // Simulating a rollout over a large fleet takes seconds.
         let simulate = move || {
             let preview = preview::preview(&live, clock::now());
@@ -140,6 +219,7 @@ impl View {
         warnings.extend(deletions.warnings);
         Ok(Self {
             preview,
+            outline: None,
             switch_to_apply,
             deletions: deletions.objects,
             warnings,
@@ -150,6 +230,9 @@ impl View {
     pub fn leave_out_manifests(&mut self) {
         if let Some(decided) = &mut self.preview.decided {
             decided.leave_out_manifests();
+        }
+        if let Some(outline) = &mut self.outline {
+            outline.manifests = None;
         }
     }
 
@@ -176,29 +259,60 @@ async fn propose(
     Ok((proposal, made.warnings))
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    let kubeconfig = args.connection.files();
-    let registry = Registry::new();
-    let client = reader(&kubeconfig, &registry).await?;
-    let filter = args.placeable.filter()?;
+/// Connects, and finds out which placement the arguments mean.
+async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Failure> {
+    let named = args
+        .placement
+        .as_deref()
+        .map(|word| Reference::parse(word, &PLACEMENTS));
+    let named = named.transpose()?;
     let manifests = args.file.as_deref().map(proposal::read_file).transpose()?;
     let manifests = manifests.unwrap_or_default();
-    let which = (args.placement.as_deref(), args.namespace.as_deref());
+    let namespace = args.namespace(named.as_ref(), &manifests)?;
+    let is_namespaced = namespace.is_some()
+        || manifests
+            .iter()
+            .any(|manifest| manifest["kind"] == "ResourcePlacement");
+    let client = reader(&args.connection.files(), registry, is_namespaced).await?;
+    let which = (
+        named.as_ref().map(|named| &*named.name),
+        namespace.as_deref(),
+    );
     let usual = client.default_namespace();
     let input = match args.delete {
         true => Input::deletion(manifests, which, usual)?,
         false => Input::change(&client, manifests, which, usual).await?,
     };
+    let key = &input.subject.key;
+    if named.is_some_and(|named| !named.matches(key)) {
+        return Err(format!(
+            "the manifest is for {}, which has another kind",
+            status::text(key)
+        )
+        .into());
+    }
+    Ok((client, input))
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let (registry, filter) = (Registry::new(), args.placeable.filter()?);
+    let (client, input) = input(&args, &registry).await?;
     let mut view = View::read(&client, input, &args.set, filter).await?;
     if !args.manifests {
         view.leave_out_manifests();
     }
     let preview = &view.preview;
-    let undecided = preview.decided.is_none() && preview.deleting.is_none();
+    let undecided =
+        preview.decided.is_none() && preview.deleting.is_none() && view.outline.is_none();
     let all = args.all || args.output == Output::Wide;
     let text = match args.delete {
         true => text::of_deletion(preview, &view.warnings, &view.deletions),
-        false => text::of(preview, &view.warnings, all) + &view.switch_text(),
+        false => {
+            let outline = view.outline.as_ref().map(outline::text).transpose()?;
+            text::of(preview, &view.warnings, all)
+                + &outline.unwrap_or_default()
+                + &view.switch_text()
+        }
     };
     let text = text + &deletions::text(&view.deletions, all);
     let report = Report {
@@ -214,18 +328,22 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// A client that only reads, on what is known to be a hub.
-pub async fn reader(kubeconfig: &Files, registry: &Registry) -> Result<Client, Failure> {
+pub async fn reader(
+    kubeconfig: &Files,
+    registry: &Registry,
+    is_namespaced: bool,
+) -> Result<Client, Failure> {
     let options = ConnectOptions::new("hub").reading();
     let requests = RequestCounter::new(registry)?;
     let client = retrying(connect(kubeconfig.read()?, &options, &requests).await?);
-    cli::require_hub(&client, kubeconfig).await?;
+    cli::require_hub_for(&client, kubeconfig, is_namespaced).await?;
     Ok(client)
 }
 
 /// The placement with that key, if there is one.
 pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
-    let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
+    let found = unreadable::get(&api, &key.name).await;
     found.map_err(|error| api_failure("reading the placement", &error))
 }
 

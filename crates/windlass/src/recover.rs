@@ -7,6 +7,7 @@ mod compare;
 mod differences;
 mod earlier;
 mod kept;
+mod names;
 mod text;
 pub(crate) mod wanted;
 
@@ -26,6 +27,7 @@ use crate::members::Members;
 use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
 use crate::run::At;
+use crate::{reference, unreadable};
 
 /// How we appear in managedFields.
 pub const FIELD_MANAGER: &str = "windlass-recover";
@@ -36,7 +38,7 @@ pub const FIELD_MANAGER: &str = "windlass-recover";
   windlass recover web --accept hub         deliver the hub's version of placement web
   windlass recover web --accept cluster     bring the cluster's version back to the hub")]
 pub struct Args {
-    /// Name of the placement; for a ResourcePlacement, NAMESPACE/NAME, or NAME with -n. Default: all placements.
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Default: all placements.
     placement: Option<String>,
     /// Namespace of ResourcePlacements.
     #[arg(
@@ -84,22 +86,18 @@ struct Of {
 }
 
 impl Args {
-    fn of(&self) -> Of {
-        let named = self
-            .placement
-            .as_deref()
-            .map(|name| match name.split_once('/') {
-                Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
-                None => ObjectKey::namespaced(self.namespace.as_str(), name),
-            });
-        Of {
+    fn of(&self) -> Result<Of, Failure> {
+        let named = self.placement.as_deref();
+        let named = named.map(|word| reference::placement(word, &self.namespace, &self.connection));
+        let named = named.transpose()?;
+        Ok(Of {
             namespace: match &named {
                 Some(placement) => placement.namespace.clone(),
                 None => self.namespace.clone(),
             },
             placement: named,
             cluster: self.cluster.clone(),
-        }
+        })
     }
 
     /// This command with its flags, but for what is accepted.
@@ -123,10 +121,19 @@ impl Args {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
+    let of = args.of()?;
     let hub = args.at().hub(FIELD_MANAGER).await?;
-    let of = args.of();
     let until = clock::monotonic() + args.timeout;
-    let all = kept::read(hub.client(), &of).await?;
+    let bindings = kept::bindings(hub.client(), &of).await?;
+    names::check(hub.client(), &of, &bindings).await?;
+    let all = kept::among(bindings.objects, &of);
+    if !bindings.unreadable.is_empty() {
+        if args.accept.is_none() && !(all.is_empty() && args.output.is_text()) {
+            show(&args, hub.client(), all, &args.placeable.filter()?).await?;
+        }
+        unreadable::warn(&bindings.unreadable);
+        return Err("the clusters of bindings that can't be read may keep a version, too; nothing was changed".into());
+    }
     if all.is_empty() && args.output.is_text() {
         print_line("the hub knows the version on every cluster: there is nothing to decide");
         return Ok(());

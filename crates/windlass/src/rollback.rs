@@ -22,7 +22,9 @@ use windlass_status::digest::Digest;
 
 use self::overrides::Goal;
 use crate::cli::{Failure, api_failure, print_line};
+use crate::reference::PLACEMENTS;
 use crate::run::{At, has_ended, is_under_way};
+use crate::{members, unreadable};
 
 /// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-rollback";
@@ -33,7 +35,7 @@ const SUFFIX: usize = 6;
 
 #[derive(clap::Args)]
 pub struct Args {
-    /// Name of the placement.
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     placement: String,
     #[command(flatten)]
     at: At,
@@ -78,10 +80,11 @@ pub struct Rollback {
     pub warning: Option<String>,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: Args) -> Result<(), Failure> {
+    let placement = args.at.enter(&args.placement, &PLACEMENTS)?;
     let hub = args.at.hub(FIELD_MANAGER).await?;
     let request = Request {
-        placement: ObjectKey::namespaced(&args.at.namespace, args.placement),
+        placement,
         to: args.to,
         strategy: args.strategy,
         current_overrides: args.current_overrides,
@@ -212,10 +215,8 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
 
 async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
     let api: Api<Placement> = api_in(hub.client().clone(), &key.namespace);
-    let found = api.get_opt(&key.name).await;
-    let found = found
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the placement", &error))?;
+    let found = unreadable::get(&api, &key.name).await;
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
     found.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));
         format!("there is no {} {}", Placement::kind(&scope), key.name).into()
@@ -252,11 +253,8 @@ async fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> Result<(Api<K>, List
 /// The runs of the placement, the newest last.
 async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
     let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
-    let list = api.list(&ListParams::default()).await;
-    let list = list
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the update runs", &error))?;
-    let mut runs = list.items;
+    let runs = members::list(&api, None).await;
+    let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
     runs.retain(|run| run.spec.placement_name == key.name);
     runs.stable_sort_by_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
@@ -297,11 +295,8 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
 
 async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
     let (api, of) = owned::<Binding>(hub, key).await?;
-    let list = api.list(&of).await;
-    let list = list
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the bindings", &error))?;
-    Ok(list.items)
+    let list = members::list(&api, of.label_selector.as_deref()).await;
+    list.map_err(|error| api_failure("reading the bindings", &error))
 }
 
 /// Indexes that clusters of the placement are to run.

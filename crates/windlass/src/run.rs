@@ -2,6 +2,7 @@
 //! on the kinds of runs.
 
 pub mod act;
+mod list;
 pub mod text;
 pub mod view;
 mod watch;
@@ -9,18 +10,18 @@ mod watch;
 use std::time::Duration;
 
 use kube::Api;
-use kube::api::ListParams;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 
 use crate::cli::{self, Failure, api_failure};
 use crate::connection::Connection;
-use crate::listing::{self, Listing, Row};
 use crate::output::Output;
+use crate::reference::{Kinds, PLACEMENTS, RUNS, Reference};
 use crate::same_hub;
+use crate::table::line;
 
 /// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-run";
@@ -37,7 +38,7 @@ enum Command {
     List {
         #[command(flatten)]
         at: At,
-        /// List only the runs of this placement.
+        /// List only the runs of this placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
         placement: Option<String>,
         /// List all namespaces, even if one is set.
         #[arg(long, short = 'A')]
@@ -112,6 +113,13 @@ impl At {
         Ok(Writer::new(client, field_manager))
     }
 
+    /// The object that a word names. Its namespace becomes that of the command.
+    pub fn enter(&mut self, word: &str, kinds: &'static Kinds) -> Result<ObjectKey, Failure> {
+        let key = Reference::parse(word, kinds)?.key(&self.namespace, &self.connection)?;
+        self.namespace.clone_from(&key.namespace);
+        Ok(key)
+    }
+
     /// What another command about the same hub and namespace needs.
     pub fn flags(&self) -> String {
         let mut flags = String::new();
@@ -125,7 +133,7 @@ impl At {
 /// Which run a command is about.
 #[derive(clap::Args)]
 struct Which {
-    /// Name of the run.
+    /// The run: NAME, csur/NAME, sur/NAME or NAMESPACE/NAME.
     run: String,
     #[command(flatten)]
     at: At,
@@ -147,16 +155,27 @@ impl Which {
 
 /// The run with that key.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
-    let run = api_in::<UpdateRun>(hub.client().clone(), &key.namespace)
-        .get_opt(&key.name)
-        .await
-        .map_err(ApiError::from_kube)
-        .map_err(|error| refused("reading the run", &error, &key.namespace))?;
+    let run = once::get(
+        &api_in::<UpdateRun>(hub.client().clone(), &key.namespace),
+        &key.name,
+    )
+    .await
+    .map_err(|error| refused("reading the run", &error, &key.namespace))?;
+    let run = run.complete().map_err(|error| line(error.message()))?.pop();
     let hint = hint(&key.namespace);
     run.ok_or_else(|| format!("there is no {}{hint}", text_of(key)).into())
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: Args) -> Result<(), Failure> {
+    if let Command::Show { of, .. }
+    | Command::Watch { of, .. }
+    | Command::Approve { of, .. }
+    | Command::Stop(of)
+    | Command::Resume(of)
+    | Command::Start(of) = &mut args.command
+    {
+        of.run = of.at.enter(&of.run, &RUNS)?.name;
+    }
     match args.command {
         Command::List {
             mut at,
@@ -168,10 +187,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             if all_namespaces {
                 at.namespace.clear();
             }
-            match watch {
-                true => watch_list(&at, placement.as_deref(), output).await,
-                false => list(&at, placement.as_deref(), output).await,
+            let of = placement
+                .map(|word| Reference::parse(&word, &PLACEMENTS))
+                .transpose()?;
+            // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
+            let is_one =
+                |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
+            if let Some(of) = of.as_ref().filter(is_one) {
+                at.namespace = of.key(&at.namespace, &at.connection)?.namespace;
             }
+            list::run(&at, of.as_ref(), output, watch).await
         }
         Command::Show {
             of,
@@ -200,42 +225,6 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-async fn list(at: &At, placement: Option<&str>, output: Output) -> Result<(), Failure> {
-    let hub = at.hub(FIELD_MANAGER).await?;
-    let mut runs = runs(&hub, &at.namespace).await?;
-    runs.retain(|run| placement.is_none_or(|name| run.spec.placement_name == name));
-    let views: Vec<view::View> = runs.iter().map(view::of).collect();
-    output.print(
-        &text::list(&views, output, clock::now()),
-        &views,
-        views.iter().map(text::name),
-    )
-}
-
-async fn watch_list(at: &At, placement: Option<&str>, output: Output) -> Result<(), Failure> {
-    let listing = Listing {
-        kinds: listing::scopes::<UpdateRun>(&at.namespace),
-        namespace: &at.namespace,
-        name: None,
-        heading: text::heading(output),
-        describe: &|object, now| {
-            let run = view::of(&listing::typed(object)?);
-            let row = Row {
-                name: text::name(&run),
-                cells: text::list_row(&run, output, now),
-                view: serde_json::to_value(&run)?,
-            };
-            Ok(placement
-                .is_none_or(|name| run.placement == name)
-                .then_some(row))
-        },
-        output,
-    };
-    listing
-        .watch(at.hub(FIELD_MANAGER).await?.client(), None)
-        .await
-}
-
 async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let name = of.read(&hub).await?.spec.placement_name;
@@ -246,46 +235,6 @@ async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result
         flags: of.at.flags(),
     };
     watch::follow(of.api(&hub), placements, &about, output, timeout).await
-}
-
-/// The runs of a namespace; without one, those of both scopes that one may see. The newest comes last.
-pub async fn runs(hub: &Writer, namespace: &str) -> Result<Vec<UpdateRun>, Failure> {
-    let scopes: &[Scope] = match namespace {
-        "" => &Scope::BOTH,
-        _ => &[Scope::Namespaced],
-    };
-    let mut all = Vec::new();
-    let mut denied = Vec::new();
-    for scope in scopes {
-        let api: Api<UpdateRun> = match namespace {
-            "" => Api::all_with(hub.client().clone(), scope),
-            namespace => api_in(hub.client().clone(), namespace),
-        };
-        let list = api.list(&ListParams::default()).await;
-        match list.map_err(ApiError::from_kube) {
-            Ok(list) => all.extend(list.items),
-            Err(error @ ApiError::Rejected(_)) => denied.push(error),
-            Err(ApiError::NotFound(_)) => {
-                let install = same_hub::install_crds();
-                return Err(format!(
-                    "this API server has no update run kinds; to install them, run: {install}"
-                )
-                .into());
-            }
-            Err(error) => return Err(api_failure("reading the runs", &error)),
-        }
-    }
-    match denied.first() {
-        Some(error) if denied.len() == scopes.len() => {
-            Err(refused("reading the runs", error, namespace))
-        }
-        // Not in the output, which may be read by a program.
-        Some(error) => {
-            eprintln!("windlass: not all runs are shown: {}", error.message());
-            Ok(sorted(all))
-        }
-        None => Ok(sorted(all)),
-    }
 }
 
 /// What may be missing where no namespace was given.
@@ -303,12 +252,6 @@ fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
         ApiError::Rejected(_) => format!("{why}{}", hint(namespace)).into(),
         _ => why,
     }
-}
-
-fn sorted(mut runs: Vec<UpdateRun>) -> Vec<UpdateRun> {
-    let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    runs.stable_sort_by_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
-    runs
 }
 
 /// A run the way messages name it.

@@ -36,7 +36,7 @@ pub enum Reader {
 /// Where something is shown.
 pub struct Screen {
     output: Output,
-    pub is_terminal: bool,
+    is_terminal: bool,
     /// What stands there.
     last: String,
     /// Lines of the terminal.

@@ -15,28 +15,31 @@ mod watch;
 
 use std::time::Duration;
 
-use kube::api::{ApiResource, ListParams};
+use kube::api::ApiResource;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::clock::now;
 use windlass_hub::caches::scoped::api_in;
 
 use self::component::Summary;
 use self::idle::Among;
 use self::placement::{of_clusters, of_placements};
-use self::target::{Kind, KindNames, Target};
+use self::target::{KindNames, Target};
 use crate::cli::{self, Failure, api_failure};
 use crate::connection::Connection;
 use crate::listing::{self, Listing, Row};
 use crate::output::Output;
+use crate::reference::{PLACEMENTS, Reference};
+use crate::unreadable::{self, Entry, print_list};
 
 #[derive(clap::Args)]
 pub struct Args {
-    /// What to show: a placement (`web`, `crp/web`, `rp/web`), all Addons (`addons`), one Addon (`addon/web`), or an
-    /// object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
+    /// What to show: a placement (`web`, `crp/web`, `rp/app`, `team/app`), all Addons (`addons`), one Addon
+    /// (`addon/web`), or an object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
     #[arg(value_name = "NAME | KIND.GROUP/NAME")]
     what: Option<String>,
     /// Name of the object, if the first argument is only its kind.
@@ -85,14 +88,24 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     }
     let kubeconfig = args.connection.files();
     let client = &cli::client(kubeconfig.read()?).await?;
+    let target = disambiguate(client, target, &args).await?;
     // Objects of other kinds may be on any cluster, and a tenant may not list cluster-scoped kinds.
-    if !matches!(target, Target::Object(..)) && args.namespace.is_empty() {
-        cli::require_hub(client, &kubeconfig).await?;
+    if args.namespace.is_empty()
+        && matches!(
+            target,
+            Target::Placements | Target::Addons | Target::Addon(_)
+        )
+    {
+        cli::require_hub_for(client, &kubeconfig, false).await?;
     }
     match target {
         Target::Object(kind, name) => of_object(client, &kind, &name, &args).await,
-        Target::Placement(name, kind) => {
-            of_named(client, &key_of(&name, kind, &args.namespace)?, &args).await
+        Target::Placement(reference) => {
+            let key = reference.key(&args.namespace, &args.connection)?;
+            if key.namespace.is_empty() && args.namespace.is_empty() {
+                cli::require_hub_for(client, &kubeconfig, false).await?;
+            }
+            of_named(client, &key, &args).await
         }
         Target::Placements if args.watch => watch_placements(client, &args).await,
         Target::Placements => of_all(client, &args).await,
@@ -109,37 +122,93 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             )
         }
         Target::Addons if args.watch => watch_addons(client, None, &args).await,
-        Target::Addons => {
-            let addons = addon::list(client).await?;
-            let summaries = addons.iter().map(|addon| addon::summary(addon, now()));
-            let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
-            let views: Vec<_> = summaries.iter().map(Summary::view).collect();
-            let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
-            args.output
-                .print(&addon::texts(&addons, now())?, &views, names)
-        }
+        Target::Addons => of_addons(client, &args).await,
     }
 }
 
+/// `team/app` names a ResourcePlacement or an object of the kind `team`. If both exist, it names the object.
+async fn disambiguate(client: &Client, target: Target, args: &Args) -> Result<Target, Failure> {
+    let word = args.what.as_deref().filter(|_| args.name.is_none());
+    let reference = word.and_then(|word| Reference::parse(word, &PLACEMENTS).ok());
+    let Some(reference) = reference.filter(|it| it.scope.is_none() && it.namespace.is_some())
+    else {
+        return Ok(target);
+    };
+    let key = reference.key("", &args.connection)?;
+    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
+    let placement = api
+        .get_metadata_opt(&key.name)
+        .await
+        .map_err(ApiError::from_kube);
+    let is_placement = match (&target, placement) {
+        (Target::Addon(name), Ok(Some(_))) => addon::get(client, name).await.is_err(),
+        (Target::Object(kind, name), Ok(Some(_))) => {
+            component::read(client, kind, &args.namespace, name)
+                .await
+                .is_err()
+        }
+        (Target::Object(kind, _), placement) => {
+            let Err(no_kind) = kind.find(&component::kinds(client).await?).map(drop) else {
+                return Ok(target);
+            };
+            return Err(match placement {
+                Ok(_) => format!("there is no {}, and {no_kind}", text(&key)).into(),
+                Err(error) => format!(
+                    "{}; {no_kind}",
+                    api_failure(&format!("reading {}", text(&key)), &error)
+                )
+                .into(),
+            });
+        }
+        _ => false,
+    };
+    Ok(match is_placement {
+        true => Target::Placement(reference),
+        false => target,
+    })
+}
+
+async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
+    let found = addon::list(client).await?;
+    let summaries = found
+        .objects
+        .iter()
+        .map(|addon| addon::summary(addon, now()));
+    let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
+    let views: Vec<_> = summaries.iter().map(Summary::view).collect();
+    let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
+    let entry = |addon| Entry::of(ApiResource::erase::<Addon>(&()), "name", addon);
+    let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
+    let table = addon::texts(&found.objects, now())?;
+    print_list(args.output, (&table, ""), &views, names, &unreadable)
+}
+
 async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
-    let mut list = list(client, &args.namespace).await?;
-    silence::mark(client, &mut list).await;
-    let mut text = of_placements(&list, args.output, now());
+    let mut found = list(client, &args.namespace).await?;
+    silence::mark(client, &mut found.objects).await;
+    let list = &found.objects;
+    let mut notes = String::new();
     if args.output.is_text() {
-        let among = match args.namespace.as_str() {
-            "" => Among::All,
-            _ => Among::Some,
+        // An override may be meant for a placement that can't be read.
+        let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
+            true => Among::All,
+            false => Among::Some,
         };
-        text += &missing::text(&missing::read(client, &args.namespace, &list).await?);
-        text += &idle::read(client, &list, among).await?;
-        text += &alive::warning(client, now()).await;
+        notes += &missing::text(&missing::read(client, &args.namespace, &found).await?);
+        notes += &idle::read(client, list, among).await?;
+        notes += &alive::warning(client, now()).await;
     }
     let views: Vec<_> = list
         .iter()
         .map(|placement| view::of(placement, None))
         .collect();
-    args.output
-        .print(&text, &views, list.iter().map(placement::name))
+    print_list(
+        args.output,
+        (&of_placements(list, args.output, now()), &notes),
+        &views,
+        list.iter().map(placement::name),
+        &Entry::scoped::<Placement>("placement", &found.unreadable),
+    )
 }
 
 async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
@@ -148,6 +217,7 @@ async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
         namespace: &args.namespace,
         name: None,
         heading: placement::heading(args.output),
+        name_field: "placement",
         describe: &|object, now| {
             let placement: Placement = listing::typed(object)?;
             Ok(Some(Row {
@@ -167,6 +237,7 @@ async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Resul
         namespace: "",
         name,
         heading: Summary::heading(),
+        name_field: "name",
         describe: &|object, now| {
             addon::summary(&listing::typed(object)?, now)?
                 .row(ADDON_GROUP, now)
@@ -197,21 +268,11 @@ async fn of_object(
         namespace: object["metadata"]["namespace"].as_str().unwrap_or_default(),
         name: Some(name),
         heading: Summary::heading(),
+        name_field: "name",
         describe: &|object, now| Summary::of(object, now).row(&kind.group, now).map(Some),
         output: args.output,
     };
     listing.watch(client, args.timeout).await
-}
-
-/// The placement that an argument such as `web` or `rp/web` names.
-pub fn placement_key(what: &str, namespace: &str) -> Result<ObjectKey, Failure> {
-    match Target::parse(Some(what), None).map_err(|why| cli::Exit::usage(&why))? {
-        Target::Placement(name, kind) => key_of(&name, kind, namespace),
-        _ => Err(cli::Exit::usage(&format!(
-            "{what} is not a placement; use NAME, crp/NAME or rp/NAME"
-        ))
-        .into()),
-    }
 }
 
 /// Why a cluster is not done with a version of a placement, as far as the placement's status says.
@@ -226,24 +287,10 @@ pub fn unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> 
         .then(|| reported.message.clone())
 }
 
-/// Where a placement is.
-fn key_of(name: &str, kind: Kind, namespace: &str) -> Result<ObjectKey, Failure> {
-    match (kind, namespace) {
-        (Kind::Namespaced, "") => Err(cli::Exit::usage(&format!(
-            "ResourcePlacement {name} needs a namespace; add -n NAMESPACE"
-        ))
-        .into()),
-        (Kind::Cluster, _) => Ok(ObjectKey::cluster(name)),
-        (Kind::Either | Kind::Namespaced, namespace) => Ok(ObjectKey::namespaced(namespace, name)),
-    }
-}
-
 async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), Failure> {
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
-    let placement = api
-        .get_opt(&key.name)
+    let placement = unreadable::get(&api, &key.name)
         .await
-        .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the placement", &error))?;
     let mut placement = placement.ok_or_else(|| {
         format!(
@@ -287,20 +334,16 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
 /// none.
-async fn list(client: &Client, namespace: &str) -> Result<Vec<Placement>, Failure> {
-    let mut all = Vec::new();
+async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
+    let mut all = Found::default();
     for scope in Scope::BOTH {
         let api: Api<Placement> = match (scope, namespace) {
             (Scope::Cluster, "") | (Scope::Namespaced, "") => Api::all_with(client.clone(), &scope),
             (Scope::Cluster, _) => continue,
             (Scope::Namespaced, namespace) => api_in(client.clone(), namespace),
         };
-        match api
-            .list(&ListParams::default())
-            .await
-            .map_err(ApiError::from_kube)
-        {
-            Ok(list) => all.extend(list.items),
+        match once::list(&api, None).await {
+            Ok(found) => all.extend(found),
             Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}
             Err(error) => return Err(api_failure("reading the placements", &error)),
         }
@@ -313,25 +356,5 @@ pub fn text(key: &ObjectKey) -> String {
     match Scope::of_namespace(Some(&key.namespace)) {
         Scope::Cluster => format!("ClusterResourcePlacement {key}"),
         Scope::Namespaced => format!("ResourcePlacement {key}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn where_a_placement_is_looked_for() {
-        for (kind, namespace, expected) in [
-            (Kind::Either, "", Some("web")),
-            (Kind::Either, "shop", Some("shop/web")),
-            (Kind::Cluster, "shop", Some("web")),
-            (Kind::Namespaced, "shop", Some("shop/web")),
-            (Kind::Namespaced, "", None),
-        ] {
-            let key = key_of("web", kind, namespace).ok();
-            let key = key.map(|key| key.to_string());
-            assert_eq!(key.as_deref(), expected, "{kind:?} {namespace}");
-        }
     }
 }

@@ -1,17 +1,16 @@
 //! `windlass uncordon`: the end of a drain.
 
-use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::text;
-use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
 use windlass_rollout::is_over;
 
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::HubConnection;
 use crate::drain::taint;
-use crate::same_hub;
+use crate::{same_hub, unreadable};
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -45,18 +44,20 @@ pub async fn run(args: Args) -> Result<(), Failure> {
          or need more clusters than they have"
     ));
     let api: Api<Eviction> = Api::all(hub.client().clone());
-    let all = match api.list(&ListParams::default()).await {
+    let all = match once::list(&api, None).await {
         Ok(all) => all,
         // The taint is off, and that was what was asked for.
         Err(error) => {
-            let why = api_failure("listing evictions", &ApiError::from_kube(error));
+            let why = api_failure("listing evictions", &error);
             print_line(&format!(
                 "Can't check whether evictions from it still wait: {why}"
             ));
             return Ok(());
         }
     };
+    unreadable::warn(&all.unreadable);
     let waiting: Vec<String> = all
+        .objects
         .iter()
         .filter(|eviction| eviction.spec.cluster_name == *name && !is_over(eviction))
         .map(ResourceExt::name_any)

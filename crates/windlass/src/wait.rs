@@ -18,7 +18,8 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
-use windlass_hub::preview::{self, HubState, Proposal};
+use windlass_hub::preview::Proposal;
+use windlass_hub::preview::tenant::{self, Visible};
 use windlass_plan::placement::{plan, readiness};
 
 use self::tolerance::Tolerance;
@@ -26,7 +27,7 @@ use crate::cli::{self, Exit, Failure, api_failure};
 use crate::connection::Connection;
 use crate::placeable::Placeable;
 use crate::table::line;
-use crate::{follow, status};
+use crate::{follow, reference, status};
 
 const TIMED_OUT: u8 = 3;
 const STALLED: u8 = 4;
@@ -42,7 +43,7 @@ const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_se
 
 Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
 pub struct Args {
-    /// The placements: NAME, crp/NAME or rp/NAME.
+    /// The placements: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     #[arg(required = true)]
     placement: Vec<String>,
     /// Namespace of ResourcePlacements.
@@ -74,7 +75,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let keys = args
         .placement
         .iter()
-        .map(|what| status::placement_key(what, namespace));
+        .map(|what| reference::placement(what, namespace, &args.connection));
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
     let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
     let hub = cli::client(args.connection.files().read()?).await?;
@@ -144,8 +145,7 @@ async fn until_settled(
     let mut delay = RECHECK.0;
     loop {
         changes.mark_unchanged();
-        let placement = cache
-            .get(key)
+        let placement = follow::current(&cache, key)?
             .filter(|placement| placement.metadata.deletion_timestamp.is_none());
         let placement = placement
             .ok_or_else(|| format!("{} does not exist, or is being deleted", status::text(key)))?;
@@ -195,8 +195,8 @@ async fn confirmed(
         exists: true,
         filter: filter.clone(),
     };
-    match preview::read(hub, proposal).await {
-        Ok(state) => Ok(compared(&state, reported, tolerance)),
+    match tenant::read(hub, proposal).await {
+        Ok(visible) => Ok(compared(&visible, reported, tolerance)),
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
@@ -205,7 +205,8 @@ async fn confirmed(
     }
 }
 
-fn compared(state: &HubState, reported: Readiness, tolerance: Tolerance) -> Readiness {
+fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Readiness {
+    let state = &visible.state;
     let plan = plan::plan(&state.picture);
     let is_new = plan.creates_snapshot();
     if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
@@ -216,6 +217,13 @@ fn compared(state: &HubState, reported: Readiness, tolerance: Tolerance) -> Read
             "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
              command has the same flags for what can be placed",
         );
+    }
+    if visible.refusal.is_some() {
+        // Without the clusters, only the hub can tell how far the rollout is.
+        return match tenant::is_status_current(state) || reported.state != State::Ready {
+            true => reported,
+            false => waiting("The rollout of the latest snapshot has not reached all clusters"),
+        };
     }
     let counts = plan::summary(&state.picture, &plan).counts();
     let planned = plan::readiness(&state.picture, &plan);

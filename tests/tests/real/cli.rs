@@ -1,5 +1,6 @@
 //! The command line as kubectl users and scripts use it.
 
+mod tenant;
 mod traces;
 mod waiting;
 
@@ -24,6 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
             names_are_completed after [an_external_placement_waits_for_its_run],
             only_terminals_get_colour after [an_external_placement_waits_for_its_run],
             waiting::a_canary_that_times_out_stalls_its_placement after [an_external_placement_waits_for_its_run],
+            tenant::commands_work_with_rights_in_one_namespace after [clusters_join_by_context],
             variables_delete_nothing after [only_the_applied_version_counts],
         }.build(),
     ]

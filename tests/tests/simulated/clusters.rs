@@ -223,7 +223,7 @@ fn a_token_that_is_not_accepted_is_told_and_mended(fleet: &Fleet) {
     eventually("it is said, and what to do", || {
         condition(fleet, "member-1", "CredentialsValid", "status") == "False"
             && condition(fleet, "member-1", "CredentialsValid", "message")
-                .contains("run windlass join member-1 again")
+                .contains("run windlass join member-1 --member-context CONTEXT")
     });
     change(fleet, "100");
     eventually("the others get a change", || {

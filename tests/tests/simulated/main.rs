@@ -10,6 +10,7 @@ mod architecture;
 mod bad_input;
 mod causes;
 mod clusters;
+mod commands;
 mod deletions;
 mod evictions;
 mod fleet;
@@ -38,6 +39,7 @@ fn main() -> std::process::ExitCode {
         bad_input::tests(),
         causes::tests(),
         clusters::tests(),
+        commands::tests(),
         deletions::tests(),
         evictions::tests(),
         fleet::tests(),

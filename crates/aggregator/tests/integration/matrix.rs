@@ -531,6 +531,19 @@ fn held_back_on_the_latest_snapshot() {
             .ends_with(windlass_api::conditions::AWAITS_CHANGE),
         "{started:?}"
     );
+    for (reason, message, expected) in [
+        (&*started.reason, "other words", true),
+        ("RolloutStarted", &started.message, true),
+        ("RolloutStarted", "other words", false),
+    ] {
+        let mut stored = started.clone();
+        (stored.reason, stored.message) = (reason.to_owned(), message.to_owned());
+        assert_eq!(
+            windlass_aggregator::is_change_pending(&stored),
+            expected,
+            "{stored:?}"
+        );
+    }
 }
 
 /// Without a snapshot, nothing is known about the latest one.

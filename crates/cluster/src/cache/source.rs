@@ -8,7 +8,7 @@ use futures::{AsyncBufReadExt, Stream, StreamExt};
 use http::HeaderValue;
 use http::header::ACCEPT_ENCODING;
 use kube::Client;
-use kube::api::{ListParams, WatchParams};
+use kube::api::{GetParams, ListParams, WatchParams};
 use kube::core::{DynamicObject, ListMeta, PartialObjectMeta, Request, Status};
 use kube::runtime::watcher;
 use serde::Deserialize;
@@ -154,6 +154,15 @@ impl Source {
         })
     }
 
+    /// The object with that name.
+    pub(super) async fn object(&self, name: &str, kind: &dyn Kind) -> Result<Sent, ApiError> {
+        let request = self.request.get(name, &GetParams::default());
+        let request =
+            request.map_err(|error| ApiError::from_kube(kube::Error::BuildRequest(error)))?;
+        let text = self.client.request_text(request).await;
+        read(&text.map_err(ApiError::from_kube)?, kind, &self.of)
+    }
+
     /// The current version of the server, from a consistent list of one object's metadata.
     pub(super) async fn version(&self) -> Result<Option<String>, Failure> {
         let params = ListParams {
@@ -281,7 +290,7 @@ fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
 }
 
 /// Which field can't be read, and why.
-fn describe_error(text: &str, error: &serde_json::Error, is_secret: bool) -> String {
+pub(super) fn describe_error(text: &str, error: &serde_json::Error, is_secret: bool) -> String {
     let field = field::unreadable(text, error);
     match is_secret {
         true => format!("{field}: it is not what this version expects"),

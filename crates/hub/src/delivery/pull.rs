@@ -72,9 +72,14 @@ impl Delivery {
                 } else {
                     None
                 };
+                let differing = match reading.diffed.is_empty() {
+                    true => Vec::new(),
+                    false => self.pull.current(cluster, &vetted.desired),
+                };
                 let late = self
                     .write_status(binding, About::Given(digest, content), |report| {
                         report.reading(reading, &refused(manifests));
+                        report.check_against_works(differing.iter().map(|work| &**work));
                         report.leftovers(&verdicts.leftovers);
                         report.reported_back(mirror::copy_result(copied.as_ref()));
                     })

@@ -34,9 +34,11 @@ impl Members {
             names::HUB_NAMESPACE,
             names::credentials_secret(name)
         );
-        let unusable = |why: &str| format!("{place}: {why}; run windlass join {name} again");
+        let unusable = |why: &str| {
+            format!("{place}: {why}; run windlass join {name} --member-context CONTEXT")
+        };
         let secret = self.secret_of(name).ok_or_else(|| {
-            format!("{place} with the cluster's credentials does not exist; run windlass join {name} again")
+            format!("{place} with the cluster's credentials does not exist; run windlass join {name} --member-context CONTEXT")
         })?;
         let bytes = secret
             .data
@@ -47,7 +49,7 @@ impl Members {
         if self.is_another(name, cluster_uid) {
             return Err(format!(
                 "{place} is for another cluster than the one in the annotation {} of MemberCluster {name}; run \
-                 windlass join {name} --replace again",
+                 windlass join {name} --replace --member-context CONTEXT",
                 labels::CLUSTER_UID
             ));
         }

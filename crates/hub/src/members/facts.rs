@@ -82,7 +82,7 @@ impl Members {
         let credentials = match invalid {
             Some(why) => Credentials::Invalid(why),
             None if state.unauthorized => Credentials::Invalid(format!(
-                "the cluster no longer accepts the hub's credentials; run windlass join {} again",
+                "the cluster no longer accepts the hub's credentials; run windlass join {} --member-context CONTEXT",
                 cluster.name_any()
             )),
             None => Credentials::Valid(connection.expires),
@@ -122,7 +122,7 @@ impl Members {
 fn next_step(problem: &str, cluster: &str) -> String {
     if problem.contains("invalid peer certificate") {
         return format!(
-            "; if the cluster has a new certificate authority, run windlass join {cluster} again"
+            "; if the cluster has a new certificate authority, run windlass join {cluster} --member-context CONTEXT"
         );
     }
     String::new()

@@ -148,7 +148,7 @@ impl Members {
                     taints = ?former.taints,
                     error = why,
                     "can't record the labels and taints of cluster {name}; if it joins again, set them with \
-                     windlass join --label and --taint"
+                     the flags --label and --taint"
                 );
                 Ok(())
             }

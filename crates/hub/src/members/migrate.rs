@@ -454,8 +454,8 @@ fn holds_push(joined: Option<bool>, left: Option<&str>, problem: Option<&str>) -
     match (left, problem) {
         // The mode may have been set by hand.
         _ if joined != Some(true) => Some(
-            "Waiting for an agent to join; until then the hub keeps its rights on the cluster, so `windlass migrate \
-             --to push` can undo the change"
+            "Waiting for an agent to join; until then the hub keeps its rights on the cluster; to undo the change: \
+             windlass migrate NAME --to push --member-context CONTEXT"
                 .to_owned(),
         ),
         (Some(left), Some(problem)) => Some(format!(

@@ -1,12 +1,12 @@
 //! Reads everything from the hub that decides about one placement. This module can't write, because it has no writer.
 
-use std::fmt::Debug;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::api::ListParams;
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 use windlass_api::addon::Addon;
@@ -14,9 +14,10 @@ use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::is_name;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
-use windlass_api::scoped::{Binding, Placement, Snapshot, SnapshotMeta};
+use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
-use windlass_api::{ObjectKey, Time, labels};
+use windlass_api::{Condition, ObjectKey, Time, labels};
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::cluster::is_push;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
@@ -45,12 +46,11 @@ use crate::select::{Resources, unanswered};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
-/// Objects per page of a list.
-const PAGE: u32 = 500;
 /// Type of the agent entry with the cluster's health.
 const MEMBER_AGENT: &str = "MemberAgent";
 
 /// The desired placement.
+#[derive(Clone)]
 pub struct Proposal {
     /// The placement as it would be. It has the metadata of the existing one, if there is one.
     pub placement: Placement,
@@ -65,19 +65,31 @@ pub struct Proposal {
 /// # Errors
 /// The hub did not answer. A failed selection is part of the result.
 pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiError> {
+    read_with(client, proposal, Sight::Fleet).await
+}
+
+/// What a reader can see.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sight {
+    Fleet,
+    /// Only the namespace of a ResourcePlacement. Stand-ins replace its clusters.
+    Namespace,
+}
+
+pub(super) async fn read_with(
+    client: &Client,
+    proposal: Proposal,
+    sight: Sight,
+) -> Result<HubState, ApiError> {
     let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
-    let clusters: Vec<Arc<MemberCluster>> = list(&Api::all(client.clone()), None).await?;
-    let clusters = with_assumed_heartbeats(&clusters, clock::now());
-    let (groups, policies, bindings) = if proposal.exists {
-        let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-        (
-            Groups::of(&snapshots(client, &key, &label).await?),
-            list(&api_in(client.clone(), &key.namespace), Some(&label)).await?,
-            list(&api_in(client.clone(), &key.namespace), Some(&label)).await?,
-        )
-    } else {
-        (Groups::default(), Vec::new(), Vec::new())
+    let (groups, policies, bindings) = match proposal.exists {
+        true => owned(client, &key).await?,
+        false => Default::default(),
+    };
+    let clusters = match sight {
+        Sight::Fleet => clusters(client, &bindings).await?,
+        Sight::Namespace => stand_ins(&bindings, clock::now()),
     };
     let filter = proposal.filter.with_renders(renders(client).await?);
     let (mut kept, mut held) = (None, Vec::new());
@@ -95,7 +107,16 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
         Err(error) => Err(error),
     };
     let (overrides, pending, meant) = match &selection {
-        Ok(selection) => overrides(client, &key, (selection, &held), &bindings, &clusters).await?,
+        Ok(selection) => {
+            overrides(
+                (client, sight),
+                &key,
+                (selection, &held),
+                &bindings,
+                &clusters,
+            )
+            .await?
+        }
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };
     let unreachable = clusters
@@ -132,6 +153,64 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
         meant,
         filter,
     })
+}
+
+/// The snapshots, policy snapshots and bindings of a placement.
+async fn owned(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<(Groups, Vec<Arc<PolicySnapshot>>, Vec<Arc<Binding>>), ApiError> {
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+    Ok((
+        Groups::of(&snapshots(client, key, &label).await?),
+        list_all(&api_in(client.clone(), &key.namespace), &label).await?,
+        list_all(&api_in(client.clone(), &key.namespace), &label).await?,
+    ))
+}
+
+/// The clusters. Like the hub, this skips one that it can't read, unless the placement is on it.
+async fn clusters(
+    client: &Client,
+    bindings: &[Arc<Binding>],
+) -> Result<Vec<Arc<MemberCluster>>, ApiError> {
+    let mut found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await?;
+    let is_bound = |name: &str| {
+        bindings
+            .iter()
+            .any(|binding| binding.spec.target_cluster == name)
+    };
+    found
+        .unreadable
+        .retain(|cluster| is_bound(&cluster.key.name));
+    let clusters: Vec<_> = found.complete()?.into_iter().map(Arc::new).collect();
+    Ok(with_assumed_heartbeats(&clusters, clock::now()))
+}
+
+/// Healthy clusters without labels, one for each binding.
+fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
+    let condition = |type_: &str| Condition {
+        type_: type_.to_owned(),
+        status: Status::True.as_str().to_owned(),
+        reason: String::new(),
+        message: String::new(),
+        observed_generation: None,
+        last_transition_time: Time(now),
+    };
+    let conditions = Some(vec![condition("Joined"), condition("Healthy")]);
+    let agent = AgentStatus {
+        type_: MEMBER_AGENT.to_owned(),
+        conditions: conditions.clone(),
+        last_received_heartbeat: Some(Time(now)),
+    };
+    let stand_in = |name: &String| {
+        let mut cluster = MemberCluster::new(name, Default::default());
+        let status = cluster.status.get_or_insert_default();
+        status.conditions.clone_from(&conditions);
+        status.agent_status = Some(vec![agent.clone()]);
+        Arc::new(cluster)
+    };
+    let names: BTreeSet<&String> = bindings.iter().map(|b| &b.spec.target_cluster).collect();
+    names.into_iter().map(stand_in).collect()
 }
 
 /// The update runs of a placement that are not over. If the user may not read them, the preview omits them.
@@ -193,22 +272,22 @@ async fn renders(client: &Client) -> Result<Renders, ApiError> {
     })))
 }
 
-/// All objects, page by page.
-pub(super) async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
+/// The objects that can be read. The hub skips the others, too.
+async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
 where
-    K: Clone + DeserializeOwned + Debug,
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let mut params = ListParams::default().limit(PAGE);
-    params.label_selector = label.map(str::to_owned);
-    let mut all = Vec::new();
-    loop {
-        let page = api.list(&params).await.map_err(ApiError::from_kube)?;
-        all.extend(page.items.into_iter().map(Arc::new));
-        match page.metadata.continue_.filter(|token| !token.is_empty()) {
-            Some(token) => params = params.continue_token(&token),
-            None => return Ok(all),
-        }
-    }
+    let found = once::list(api, label).await?;
+    Ok(found.objects.into_iter().map(Arc::new).collect())
+}
+
+/// Objects without which the hub decides nothing.
+async fn list_all<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    let all = once::list(api, Some(label)).await?.complete()?;
+    Ok(all.into_iter().map(Arc::new).collect())
 }
 
 async fn snapshots(
@@ -271,7 +350,8 @@ pub(super) async fn select(
 ) -> Result<Protected, SelectError> {
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
-    let resources = Resources::with_filter(
+    let resources = Resources::within(
+        Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty()),
         client.clone(),
         Discovery::new(client.clone()),
         filter,
@@ -311,14 +391,17 @@ pub(super) async fn select(
 /// The effect of overrides on the selected resources once each override has a snapshot, which ones have none yet, and
 /// which ones may be intended for the placement.
 async fn overrides(
-    client: &Client,
+    (client, sight): (&Client, Sight),
     key: &ObjectKey,
     (selection, held): (&Selection, &[Arc<Manifest>]),
     bindings: &[Arc<Binding>],
     clusters: &[Arc<MemberCluster>],
 ) -> Result<(Resolved, Vec<String>, Vec<Meant>), ApiError> {
     let caches = CacheSet::default();
-    let overrides = Overrides::read_only(client, &caches);
+    let overrides = match sight {
+        Sight::Fleet => Overrides::read_only(client, &caches),
+        Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
+    };
     let resolved = tokio::select! {
         biased;
         () = caches.wait_synced() => {
@@ -338,6 +421,7 @@ async fn overrides(
             };
             Ok((resolved, pending, overrides.meant(&placed)))
         }
+        error = overrides.refusal() => Err(error),
         () = clock::sleep(LONGEST) => Err(ApiError::transient(caches.unsynced().join("; "))),
     };
     caches.stop();

@@ -9,6 +9,7 @@ pub mod deletions;
 mod live;
 pub mod runs;
 pub mod simulate;
+pub mod tenant;
 #[cfg(test)]
 mod tests;
 mod timing;

@@ -133,11 +133,24 @@ impl Resources {
         filter: ApiFilter,
         on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
     ) -> Self {
+        Self::within(None, client, discovery, filter, on_change)
+    }
+
+    /// As [`Self::with_filter`]. With a namespace, it selects only for ResourcePlacements in it, and needs no rights
+    /// in other namespaces.
+    pub(crate) fn within(
+        namespace: Option<String>,
+        client: Client,
+        discovery: Discovery,
+        filter: ApiFilter,
+        on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
+    ) -> Self {
         let filter = Arc::new(filter);
         let inner = Arc::new_cyclic(|weak: &Weak<Inner>| {
             let (changed, health_changed) = (weak.clone(), weak.clone());
             let watches = Watches::new(
                 client.clone(),
+                namespace,
                 Arc::new(move |kind, change| {
                     if let Some(inner) = changed.upgrade() {
                         inner.changed(kind, change);

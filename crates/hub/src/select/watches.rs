@@ -15,6 +15,8 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::local::CERTIFICATE;
 
+use super::{api_service_kind, crd_kind};
+
 /// When a new watch is checked for the first time. Each further check waits twice as long.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(30);
@@ -51,6 +53,8 @@ impl State {
 
 pub(super) struct Watches {
     client: Client,
+    /// The only namespace that is watched, if all placements are ResourcePlacements in it.
+    namespace: Option<String>,
     on_change: OnChange,
     on_health_change: OnHealthChange,
     running: Mutex<HashMap<GroupVersionKind, Watch>>,
@@ -68,11 +72,13 @@ struct Watch {
 impl Watches {
     pub(super) fn new(
         client: Client,
+        namespace: Option<String>,
         on_change: OnChange,
         on_health_change: OnHealthChange,
     ) -> Self {
         Self {
             client,
+            namespace,
             on_change,
             on_health_change,
             running: Mutex::default(),
@@ -194,8 +200,17 @@ impl Watches {
             ..CacheOptions::default()
         };
         let config = watcher::Config::default();
-        let cache =
-            Cache::start_metadata("selected", &self.client, resource, None, config, options);
+        // These are the only cluster-scoped kinds that a ResourcePlacement watches.
+        let is_namespaced = ![crd_kind(), api_service_kind()].contains(kind);
+        let namespace = self.namespace.as_deref().filter(|_| is_namespaced);
+        let cache = Cache::start_metadata(
+            "selected",
+            &self.client,
+            resource,
+            namespace,
+            config,
+            options,
+        );
         let (of, notify) = (kind.clone(), Arc::clone(&self.on_health_change));
         let stale = Arc::<AtomicBool>::default();
         let monitor = {

@@ -49,8 +49,8 @@ fn message(differences: &[ObjectDiff]) -> String {
     match fields.filter(|fields| fields.is_degraded).count() {
         0 => message,
         number => format!(
-            "{message}; the result is an estimate for {}, because the cluster rejects {} dry run; windlass diff \
-             says why",
+            "{message}; the result is an estimate for {}, because the cluster rejects {} dry run; to see why: \
+             windlass diff PLACEMENT",
             text::count(number, "object"),
             text::agree(number, "its", "their")
         ),

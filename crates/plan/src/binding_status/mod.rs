@@ -3,6 +3,7 @@
 mod cause;
 pub mod clock;
 mod differences;
+pub mod incomplete;
 pub mod kept;
 pub mod refused;
 pub mod report;

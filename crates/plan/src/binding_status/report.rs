@@ -171,6 +171,7 @@ impl Report<'_> {
         differences::add(&mut reading, found, self.binding.status.as_ref(), self.now);
         reading.fit(omitted);
         self.reading(reading, &[]);
+        self.check_against(found);
         self.leftovers(stuck);
     }
 

@@ -28,6 +28,8 @@ use super::viewer::Viewer;
 const TICK: Duration = Duration::from_millis(100);
 /// How long a feed outlives its last page, so that the next page does not list everything again.
 const LINGER: Duration = Duration::from_secs(120);
+/// How often a feed checks which objects can't be read.
+const UNREADABLE_CHECK: Duration = Duration::from_secs(2);
 /// The index of [`Watched::parent`].
 pub const BY_PARENT: &str = "parent";
 
@@ -228,17 +230,19 @@ impl Feeds {
     }
 
     async fn publish(&self, cache: &dyn AnyCache, changed: &Notify, version: &watch::Sender<u64>) {
-        let (mut is_synced, mut is_failing) = (false, false);
+        let (mut is_synced, mut is_failing, mut unreadable) = (false, false, Vec::new());
         loop {
             tokio::select! {
                 biased;
                 () = cache.wait_synced(), if !is_synced => {}
                 () = cache.wait_failing(!is_failing) => {}
                 () = changed.notified() => {}
+                () = unreadable_changed(cache, &unreadable) => {}
             }
             let age = clock::monotonic().saturating_duration_since(self.began);
             clock::sleep(TICK - Duration::from_nanos_u128(age.as_nanos() % TICK.as_nanos())).await;
             (is_synced, is_failing) = (cache.is_synced(), cache.failure().is_some());
+            unreadable = unreadable_texts(cache);
             version.send_replace(self.next_version());
         }
     }
@@ -265,6 +269,17 @@ impl Feeds {
                 return;
             }
         }
+    }
+}
+
+fn unreadable_texts(cache: &dyn AnyCache) -> Vec<String> {
+    cache.unreadable().iter().map(ToString::to_string).collect()
+}
+
+/// A cache does not report that an object has become unreadable, so this checks its content. It sends no request.
+async fn unreadable_changed(cache: &dyn AnyCache, known: &[String]) {
+    while unreadable_texts(cache) == known {
+        clock::sleep(UNREADABLE_CHECK).await;
     }
 }
 

@@ -3,8 +3,8 @@
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
+use windlass_aggregator::is_change_pending;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
-use windlass_api::conditions::AWAITS_CHANGE;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta, UpdateRun};
 use windlass_api::{Condition, ObjectKey, labels};
@@ -19,9 +19,8 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
         .iter_mut()
         .flat_map(|list| list.iter_mut().rev().skip(1));
     // The message about changed overrides stays, because it makes a cluster Behind.
-    let is_unused = |condition: &&mut Condition| {
-        condition.status == "True" && !condition.message.ends_with(AWAITS_CHANGE)
-    };
+    let is_unused =
+        |condition: &&mut Condition| condition.status == "True" && !is_change_pending(condition);
     for condition in earlier.filter(is_unused) {
         condition.message = String::new();
     }

@@ -26,7 +26,7 @@ use super::model::placement::{Placed, Surroundings, is_external, unhealthy};
 use super::model::{addons, events, fleet, object, run, scheduling, versions};
 use super::reader::Reader;
 use super::route::{Page, Route, Tab};
-use crate::status;
+use crate::{follow, status};
 
 /// How to draw a page.
 pub enum Draw {
@@ -99,6 +99,11 @@ async fn listed<K: Watched + Scoped>(
         reader.optional(kinds[1], namespaced),
     ];
     Ok(caches.iter().flatten().flat_map(Cache::list).collect())
+}
+
+/// The object that a page is about, if it exists.
+fn one<K: Watched>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Problem> {
+    follow::current(cache, key).map_err(|why| Problem::Failed(why.to_string()))
 }
 
 /// The listed placements. The result does the expensive part, so call it while drawing.
@@ -184,7 +189,7 @@ async fn of_fleet(
             html::fleet::list(&route, &fleet::of(&clusters, placed.as_deref(), &route))
         });
     };
-    let cluster = clusters.get(&ObjectKey::cluster(&name));
+    let cluster = one(&clusters, &ObjectKey::cluster(&name))?;
     let cluster = cluster.ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))?;
     shared(move || {
         let placed = placed.map(|placed| placed());
@@ -199,7 +204,7 @@ async fn of_placement(
     reader: &mut Reader,
     filter: &ApiFilter,
 ) -> Result<Draw, Problem> {
-    let placement = reader.scoped::<Placement>(&key.namespace).await?.get(&key);
+    let placement = one(&reader.scoped::<Placement>(&key.namespace).await?, &key)?;
     let placement = placement.ok_or_else(|| Problem::no_placement(&key))?;
     match tab {
         Tab::Clusters | Tab::Scheduling | Tab::Versions | Tab::Events => {
@@ -313,7 +318,7 @@ async fn of_objects(
     let binding = bindings.min_by_key(|binding| binding.metadata.deletion_timestamp.is_some());
     let absent = || Problem::Absent(format!("{} is not on cluster {name}.", status::text(&key)));
     let cluster = reader.all::<MemberCluster>().await.and_then(|all| {
-        all.get(&ObjectKey::cluster(&name))
+        one(&all, &ObjectKey::cluster(&name))?
             .ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))
     });
     let delivery = Delivery {
@@ -377,7 +382,7 @@ async fn draw_objects(
 }
 
 async fn of_run(key: ObjectKey, route: Route, reader: &mut Reader) -> Result<Draw, Problem> {
-    let found = reader.scoped::<UpdateRun>(&key.namespace).await?.get(&key);
+    let found = one(&reader.scoped::<UpdateRun>(&key.namespace).await?, &key)?;
     let found = found.ok_or_else(|| Problem::Absent(format!("There is no update run {key}.")))?;
     let placements = reader.scoped::<Placement>(&key.namespace).await;
     let placements = reader.optional("Errors on clusters", placements);

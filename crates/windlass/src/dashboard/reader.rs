@@ -41,6 +41,9 @@ const RETRY: Duration = Duration::from_secs(2);
 /// roles. The repeats end, so that the pages of users with few permissions don't poll.
 const REPEATS: u32 = 6;
 
+/// How many unreadable objects of a kind get a notice of their own. One more notice names the others.
+const EXPLAINED: usize = 5;
+
 type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
 /// The reads of one request.
@@ -358,10 +361,17 @@ impl Reader {
                 cause(&error)
             )));
         }
-        if let Some(first) = cache.unreadable().first() {
+        let unreadable = cache.unreadable();
+        let (explained, others) = unreadable.split_at(unreadable.len().min(EXPLAINED));
+        for object in explained {
+            let why = format!("{resource} {}: {}", object.key, object.error);
+            self.pass.note(Notice::Unreadable(why));
+        }
+        if !others.is_empty() {
+            let names: Vec<String> = others.iter().map(|object| object.key.to_string()).collect();
             self.pass.note(Notice::Unreadable(format!(
-                "{resource} {}: {}",
-                first.key, first.error
+                "{resource} {}",
+                names.join(", ")
             )));
         }
         Ok(())

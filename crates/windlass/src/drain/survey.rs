@@ -1,6 +1,5 @@
 //! What is placed on a cluster, and what a drain can do about it.
 
-use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
@@ -11,15 +10,13 @@ use windlass_api::placement::{
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text;
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::{ApiError, Writer};
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Unreadable, Writer};
 use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;
 
 use super::Args;
 use crate::table::line;
-
-/// Bindings that are read at once.
-const PAGE: u32 = 500;
 
 /// What a drain has to do with.
 #[derive(Debug, Default)]
@@ -87,6 +84,8 @@ enum Why {
     NotThere,
     /// Nothing came of its eviction.
     Failed(String),
+    /// It or its binding can't be read, so it may be on the cluster.
+    Unreadable(String),
 }
 
 impl Stays {
@@ -98,6 +97,13 @@ impl Stays {
     /// Nothing came of its eviction.
     pub fn failed(placement: &str, why: &str) -> Self {
         Self::of(placement, Why::Failed(why.to_owned()))
+    }
+
+    fn unreadable(object: &Unreadable) -> Self {
+        Self {
+            what: format!("{} {}", object.resource, object.key),
+            why: Why::Unreadable(object.error.clone()),
+        }
     }
 
     fn of(placement: &str, why: Why) -> Self {
@@ -113,7 +119,7 @@ impl Stays {
             Why::Fixed => args.ignore_fixed,
             Why::Namespaced => args.ignore_namespaced,
             Why::NotThere => true,
-            Why::EverywhereAnyhow | Why::Back | Why::Failed(_) => false,
+            Why::EverywhereAnyhow | Why::Back | Why::Failed(_) | Why::Unreadable(_) => false,
         }
     }
 
@@ -141,6 +147,10 @@ impl Stays {
                  exclude {cluster} in its spec.policy"
             ),
             Why::Failed(why) => line(why),
+            Why::Unreadable(why) => format!(
+                "can't be read, so it may stand for objects on {cluster}: {}",
+                line(why)
+            ),
         };
         format!("{}: {why}", self.what)
     }
@@ -149,12 +159,17 @@ impl Stays {
 /// Inspects everything that is bound to a cluster.
 pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Survey, ApiError> {
     let mut survey = Survey::default();
-    for binding in bound(hub.client(), Scope::Cluster, cluster).await? {
+    let placements: Api<ClusterResourcePlacement> = Api::all(hub.client().clone());
+    for binding in bound(hub.client(), Scope::Cluster, cluster, &mut survey).await? {
         let name = placement_of(&binding);
-        let placement = hub
-            .get::<ClusterResourcePlacement>(None, &name)
-            .await?
-            .filter(|placement| placement.metadata.deletion_timestamp.is_none());
+        let mut found = once::get(&placements, &name).await?;
+        if let Some(placement) = found.unreadable.first() {
+            survey.stays.push(Stays::unreadable(placement));
+            continue;
+        }
+        let placement = found.objects.pop();
+        let placement =
+            placement.filter(|placement| placement.metadata.deletion_timestamp.is_none());
         let strategy = placement.as_ref().and_then(|p| p.spec.strategy.as_ref());
         if waits_for_a_run(&binding, strategy) {
             survey.stays.push(Stays::of(&name, Why::NotThere));
@@ -166,7 +181,7 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
             Err(why) => survey.stays.push(Stays::of(&name, why)),
         }
     }
-    let namespaced = bound(hub.client(), Scope::Namespaced, cluster).await?;
+    let namespaced = bound(hub.client(), Scope::Namespaced, cluster, &mut survey).await?;
     for binding in &namespaced {
         survey.add_namespaced(binding);
     }
@@ -222,19 +237,21 @@ fn placement_of(binding: &Binding) -> String {
     label.cloned().unwrap_or_else(|| binding.name_any())
 }
 
-/// The bindings of a cluster.
-async fn bound(client: &Client, scope: Scope, cluster: &str) -> Result<Vec<Binding>, ApiError> {
-    let api: Api<Binding> = Api::all_with(client.clone(), &scope);
-    let (mut found, mut params) = (Vec::new(), ListParams::default().limit(PAGE));
-    loop {
-        let page = api.list(&params).await.map_err(ApiError::from_kube)?;
-        let of_it = |binding: &Binding| binding.spec.target_cluster == cluster;
-        found.extend(page.items.into_iter().filter(of_it));
-        match page.metadata.continue_.filter(|token| !token.is_empty()) {
-            Some(token) => params = params.continue_token(&token),
-            None => return Ok(found),
-        }
-    }
+/// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown.
+async fn bound(
+    client: &Client,
+    scope: Scope,
+    cluster: &str,
+    survey: &mut Survey,
+) -> Result<Vec<Binding>, ApiError> {
+    let mut found = once::list::<Binding>(&Api::all_with(client.clone(), &scope), None).await?;
+    survey
+        .stays
+        .extend(found.unreadable.iter().map(Stays::unreadable));
+    found
+        .objects
+        .retain(|binding| binding.spec.target_cluster == cluster);
+    Ok(found.objects)
 }
 
 #[cfg(test)]

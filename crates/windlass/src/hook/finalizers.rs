@@ -9,12 +9,13 @@ use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
 use super::{POLL_INTERVAL, TIMEOUT};
 use crate::cli::{Failure, api_failure, print_line};
 use crate::listing::scopes;
-use crate::{follow, members};
+use crate::{follow, members, unreadable};
 
 /// Objects that are changed at the same time. A large fleet has many bindings.
 const PARALLEL: usize = 32;
@@ -119,7 +120,9 @@ async fn release(hub: &Writer, kind: &ApiResource, key: &ObjectKey) -> Result<()
 /// Another hub would keep these conditions without updating them.
 async fn clear_readiness(hub: &Writer, scope: Scope) -> Result<(), ApiError> {
     let api: Api<Placement> = Api::all_with(hub.client().clone(), &scope);
-    for mut placement in members::list(&api, None).await? {
+    let found = once::list(&api, None).await?;
+    unreadable::warn(&found.unreadable);
+    for mut placement in found.objects {
         let Some(status) = placement
             .status
             .as_mut()

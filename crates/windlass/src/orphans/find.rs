@@ -11,7 +11,8 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
-use windlass_cluster::{Writer, clock};
+use windlass_cluster::cache::once;
+use windlass_cluster::{Unreadable, Writer, clock};
 use windlass_hub::members::claims::hub_uid;
 use windlass_member::claim;
 use windlass_plan::cluster::is_push;
@@ -83,6 +84,8 @@ pub struct Found {
     pub idle: Vec<Idle>,
     /// Clusters of which nothing is known.
     pub unasked: Vec<Unasked>,
+    /// Bindings and AppliedWorks that can't be read. What they may stand for is no orphan.
+    pub unreadable: Vec<String>,
 }
 
 /// Looks for orphans on the clusters that the hub delivers to; on those with an agent, the agent clears up.
@@ -91,21 +94,19 @@ pub async fn find(
     members: Arc<Members>,
     only: Option<&str>,
 ) -> Result<Found, Failure> {
-    if let Some(name) = only {
-        let cluster = members.get(name);
-        let cluster = cluster.ok_or_else(|| format!("there is no member cluster {name}"))?;
-        if !is_push(cluster) {
-            return Err(format!(
-                "cluster {name} has an agent, which deletes objects that are in no Work on the hub; the hub has no \
-                 credentials for the cluster"
-            )
-            .into());
-        }
+    if let Some(name) = only
+        && !is_push(members.require(name)?)
+    {
+        return Err(format!(
+            "cluster {name} has an agent, which deletes objects that are in no Work on the hub; the hub has no \
+             credentials for the cluster"
+        )
+        .into());
     }
     let uid = hub_uid(hub).await;
     let uid =
         uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
-    let (bound, lost) = bound(hub.client()).await?;
+    let (bound, lost, unreadable) = bound(hub.client(), &members).await?;
     let bound = Arc::new(bound);
     let places = Arc::new(Semaphore::new(AT_ONCE));
     let asked = members
@@ -126,10 +127,24 @@ pub async fn find(
         })
         .collect();
     let mut all = Found::default();
+    all.unreadable
+        .extend(unreadable.iter().map(ToString::to_string));
+    let clusters = members.unreadable.iter().filter(|_| only.is_none());
+    all.unasked.extend(clusters.map(|cluster| Unasked {
+        cluster: cluster.key.name.clone(),
+        error: cluster.to_string(),
+    }));
     for (cluster, task) in tasks {
         match task.await.unwrap_or_else(|error| Err(error.to_string())) {
-            Ok(found) => {
-                let of_cluster = lost.iter().filter(|lost| lost.cluster == cluster);
+            Ok((found, unreadable)) => {
+                let of_cluster = lost
+                    .iter()
+                    .filter(|lost| lost.cluster == cluster && unreadable.is_empty());
+                all.unreadable.extend(
+                    unreadable
+                        .iter()
+                        .map(|work| format!("cluster {cluster}: {work}")),
+                );
                 all.idle.extend(idle(of_cluster, &found));
                 all.orphans.extend(found);
             }
@@ -138,7 +153,7 @@ pub async fn find(
     }
     if !all.orphans.is_empty() || !all.idle.is_empty() {
         // Some may belong to placements that were created since the bindings were read.
-        let (bound, lost) = self::bound(hub.client()).await?;
+        let (bound, lost, _) = self::bound(hub.client(), &members).await?;
         all.orphans.retain(|orphan| {
             let of_cluster = bound.get(&orphan.cluster);
             !of_cluster.is_some_and(|bound| is_bound(&orphan.work, bound))
@@ -160,12 +175,15 @@ fn idle<'a>(lost: impl Iterator<Item = &'a Idle>, orphans: &[Orphan]) -> Vec<Idl
 /// Placements that exist, by the clusters that bindings of theirs stand for.
 type Bound = BTreeMap<String, Vec<ObjectKey>>;
 
-/// And the bindings whose placements do not exist.
-async fn bound(hub: &Client) -> Result<(Bound, Vec<Idle>), Failure> {
-    let (mut bound, mut lost) = (Bound::new(), Vec::new());
+/// Also returns the bindings whose placements do not exist, and those that can't be read.
+async fn bound(
+    hub: &Client,
+    members: &Members,
+) -> Result<(Bound, Vec<Idle>, Vec<Unreadable>), Failure> {
+    let (mut bound, mut lost, mut unreadable) = (Bound::new(), Vec::new(), Vec::new());
     for scope in Scope::BOTH {
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
-        let all = members::list(&api, None).await;
+        let all = once::list(&api, None).await;
         let all = all.map_err(|error| api_failure("reading the bindings", &error))?;
         // Read after the bindings: a placement is created before them.
         let placements: Api<Placement> = Api::all_with(hub.clone(), &scope);
@@ -173,7 +191,8 @@ async fn bound(hub: &Client) -> Result<(Bound, Vec<Idle>), Failure> {
         let placements =
             placements.map_err(|error| api_failure("reading the placements", &error))?;
         let known: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
-        for binding in all {
+        unreadable.extend(all.unreadable);
+        for binding in all.objects {
             let Some(placement) = windlass_plan::owner::placement_of(&binding) else {
                 continue;
             };
@@ -190,7 +209,19 @@ async fn bound(hub: &Client) -> Result<(Bound, Vec<Idle>), Failure> {
             }
         }
     }
-    Ok((bound, lost))
+    // Such a binding may be for any cluster.
+    for placement in unreadable
+        .iter()
+        .filter_map(members::placement_of_unreadable)
+    {
+        for cluster in &members.clusters {
+            bound
+                .entry(cluster.name_any())
+                .or_default()
+                .push(placement.clone());
+        }
+    }
+    Ok((bound, lost, unreadable))
 }
 
 async fn on_cluster(
@@ -198,24 +229,38 @@ async fn on_cluster(
     cluster: &MemberCluster,
     bound: &Bound,
     hub: &str,
-) -> Result<Vec<Orphan>, String> {
+) -> Result<(Vec<Orphan>, Vec<Unreadable>), String> {
     let name = cluster.name_any();
     let client = members.connect(&name, Use::Read).await?;
-    let works = members::list::<AppliedWork>(&Api::all(client), None).await;
+    let works = once::list::<AppliedWork>(&Api::all(client), None).await;
     let works = works.map_err(|error| unanswered(&name, &error))?;
-    if let Some(another) = claimed_by_another(&works, cluster, hub) {
+    // Without its claim, the cluster may be another hub's.
+    if let Some(claim) = works
+        .unreadable
+        .iter()
+        .find(|work| work.key.name == claim::NAME)
+    {
+        return Err(claim.to_string());
+    }
+    if let Some(another) = claimed_by_another(&works.objects, cluster, hub) {
         return Err(another);
     }
     let is_member = |namespace: &str| {
-        let mut all = members.clusters.iter();
-        all.any(|other| member_namespace(&other.name_any()) == namespace)
+        let unreadable = members
+            .unreadable
+            .iter()
+            .map(|other| other.key.name.clone());
+        let mut all = members
+            .clusters
+            .iter()
+            .map(|other| other.name_any())
+            .chain(unreadable);
+        all.any(|other| member_namespace(&other) == namespace)
     };
-    let none = Vec::new();
-    Ok(among(
-        works,
-        &name,
-        bound.get(&name).unwrap_or(&none),
-        &is_member,
+    let bound = bound.get(&name).map_or(&[][..], Vec::as_slice);
+    Ok((
+        among(works.objects, &name, bound, &is_member),
+        works.unreadable,
     ))
 }
 

@@ -16,6 +16,8 @@ use crate::cli::Failure;
 
 /// How many placements an input may contain. Each costs requests.
 const MOST: usize = 100;
+/// The error without a name and without a manifest.
+pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
 /// Which placement is meant.
 pub struct Wanted {
@@ -67,7 +69,7 @@ pub fn named(
     usual: &str,
 ) -> Result<Wanted, Failure> {
     let Some(manifest) = manifest else {
-        let name = name.ok_or("name a placement, or pass its manifest with --file")?;
+        let name = name.ok_or(UNNAMED)?;
         return Ok(Wanted {
             key: ObjectKey::namespaced(namespace.unwrap_or_default(), name),
             manifest: None,

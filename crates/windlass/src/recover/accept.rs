@@ -479,7 +479,8 @@ impl Followed {
         timeout: Duration,
     ) -> Result<usize, Failure> {
         let check = || {
-            if !self.cache.is_synced() {
+            // A binding that can't be read may be unavailable.
+            if !self.cache.is_synced() || !self.cache.unreadable().is_empty() {
                 return 0;
             }
             // No budget is set, and clusters that are not available may wait for the run that waits for these.

@@ -6,6 +6,7 @@ use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::{self, Found};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::binding_status::kept::{VERSION_KEPT, kept_record};
 use windlass_plan::owner::placement_of;
@@ -14,7 +15,6 @@ use windlass_status::conditions::find;
 
 use super::Of;
 use crate::cli::{Failure, api_failure};
-use crate::members::list;
 use crate::same_hub;
 use crate::table::by_key;
 
@@ -63,21 +63,21 @@ impl Kept {
     }
 }
 
-/// The clusters that keep something, by placement and name.
-pub async fn read(hub: &Client, of: &Of) -> Result<Vec<Kept>, Failure> {
+/// The bindings of the chosen placements, for all clusters.
+pub async fn bindings(hub: &Client, of: &Of) -> Result<Found<Binding>, Failure> {
     let scopes: &[Scope] = match (&of.placement, of.namespace.as_str()) {
         (None, "") => &Scope::BOTH,
         (_, namespace) => &[Scope::of_namespace(Some(namespace))],
     };
     let label = of.placement.as_ref();
     let label = label.map(|placement| format!("{}={}", labels::PARENT_PLACEMENT, placement.name));
-    let mut all = Vec::new();
+    let mut all = Found::default();
     for scope in scopes {
         let api: Api<Binding> = match of.namespace.as_str() {
             "" => Api::all_with(hub.clone(), scope),
             namespace => api_in(hub.clone(), namespace),
         };
-        let found = list(&api, label.as_deref())
+        let found = once::list(&api, label.as_deref())
             .await
             .map_err(|error| match error {
                 ApiError::NotFound(_) => {
@@ -89,12 +89,18 @@ pub async fn read(hub: &Client, of: &Of) -> Result<Vec<Kept>, Failure> {
                 }
                 error => api_failure("reading the bindings", &error),
             })?;
-        all.extend(found.into_iter().filter_map(Kept::of));
+        all.extend(found);
     }
+    Ok(all)
+}
+
+/// The chosen clusters that keep something, by placement and name.
+pub fn among(bindings: Vec<Binding>, of: &Of) -> Vec<Kept> {
+    let mut all: Vec<Kept> = bindings.into_iter().filter_map(Kept::of).collect();
     let wanted = of.cluster.as_deref();
     all.retain(|kept| wanted.is_none_or(|name| kept.cluster() == name));
     all.stable_sort_by_key(|kept| (by_key(&kept.placement), natural(kept.cluster())));
-    Ok(all)
+    all
 }
 
 /// One cluster of a placement whose version can count for all that are listed.

@@ -8,6 +8,7 @@ use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::run::{RunState, TaskType};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey};
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions;
@@ -16,6 +17,7 @@ use super::view::{self, Phase, TaskState, View};
 use super::{FIELD_MANAGER, Which, is_under_way, text_of};
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::table::line;
+use crate::unreadable;
 
 /// How often a change is tried again that met somebody else's.
 const TRIES: usize = 5;
@@ -115,11 +117,11 @@ pub fn resuming(run: &UpdateRun) -> Result<Step, Failure> {
 /// Other runs of the same placement that are under way. Not being allowed to look is no reason to stop.
 pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-    let runs = api_in::<UpdateRun>(hub.client().clone(), namespace)
-        .list(&kube::api::ListParams::default())
-        .await;
+    let runs = once::list(&api_in::<UpdateRun>(hub.client().clone(), namespace), None).await;
+    let runs = runs.unwrap_or_default();
+    unreadable::warn(&runs.unreadable);
     let mut names = Vec::new();
-    for other in runs.into_iter().flat_map(|list| list.items) {
+    for other in runs.objects {
         if other.spec.placement_name == run.spec.placement_name
             && other.metadata.uid != run.metadata.uid
             && is_under_way(&other)

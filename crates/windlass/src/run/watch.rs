@@ -72,8 +72,7 @@ async fn until_ended(
     let until = clock::monotonic() + FIRST;
     follow::first_answer(cache, "watching the run", until, Some("no answer")).await?;
     let draw = |screen: &mut Screen| {
-        let run = cache
-            .get(&about.key)
+        let run = follow::current(cache, &about.key)?
             .ok_or_else(|| format!("{} has been deleted", text_of(&about.key)))?;
         let mut view = view::of(&run);
         if let Some(placement) = placements.get(&about.placement) {

@@ -1,12 +1,13 @@
 //! `windlass status addons` and `windlass status addon/NAME`.
 
 use jiff::Timestamp;
-use kube::api::{Api, ListParams};
+use kube::api::Api;
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_cluster::ApiError;
+use windlass_api::text::natural;
+use windlass_cluster::cache::once::{self, Found};
 use windlass_status::conditions::find;
 use windlass_status::{clock, duration};
 
@@ -14,27 +15,19 @@ use super::component::Summary;
 use super::placement::{reason, state};
 use crate::cli::{Failure, api_failure};
 use crate::table::{cells, line, table};
+use crate::unreadable;
 
 /// All of them, by name.
 ///
 /// # Errors
 /// What to do about it.
-pub async fn list(client: &Client) -> Result<Vec<Addon>, Failure> {
-    let api: Api<Addon> = Api::all(client.clone());
-    let list = api
-        .list(&ListParams::default())
-        .await
-        .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the Addons", &error))?;
-    let mut addons = list.items;
-    addons.stable_sort_by_key(|addon| {
-        addon
-            .metadata
-            .name
-            .as_deref()
-            .map(windlass_api::text::natural)
-    });
-    Ok(addons)
+pub async fn list(client: &Client) -> Result<Found<Addon>, Failure> {
+    let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
+    let mut found = found.map_err(|error| api_failure("reading the Addons", &error))?;
+    found
+        .objects
+        .stable_sort_by_key(|addon| addon.metadata.name.as_deref().map(natural));
+    Ok(found)
 }
 
 /// One of them.
@@ -43,10 +36,8 @@ pub async fn list(client: &Client) -> Result<Vec<Addon>, Failure> {
 /// What to do about it.
 pub async fn get(client: &Client, name: &str) -> Result<Addon, Failure> {
     let api: Api<Addon> = Api::all(client.clone());
-    let found = api
-        .get_opt(name)
+    let found = unreadable::get(&api, name)
         .await
-        .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the Addon", &error))?;
     found.ok_or_else(|| {
         format!("there is no Addon {name}; to list all Addons: windlass status addons").into()

@@ -4,6 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_cluster::lease::unused;
 use windlass_hub::FIELD_MANAGER;
 
 use crate::table;
@@ -22,7 +23,7 @@ pub async fn warning(client: &Client, now: Timestamp) -> String {
     })
 }
 
-/// When the hub stopped renewing its lease; none while it does.
+/// When the hub stopped renewing its lease; none while it does, or if a hub runs without it.
 pub fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
     let renewed = lease.spec.as_ref()?.renew_time.as_ref()?.0;
     (now > overdue(lease)?).then_some(renewed)
@@ -30,7 +31,7 @@ pub fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
 
 /// After this moment, a hub that has not renewed its lease has stopped. Clocks may differ by as long as the lease lasts.
 pub fn overdue(lease: &Lease) -> Option<Timestamp> {
-    let spec = lease.spec.as_ref()?;
+    let spec = lease.spec.as_ref().filter(|_| !unused::is_marked(lease))?;
     let lasts = SignedDuration::from_secs(i64::from(spec.lease_duration_seconds.unwrap_or(15)));
     spec.renew_time.as_ref()?.0.checked_add(lasts + lasts).ok()
 }

@@ -3,19 +3,20 @@
 use std::collections::HashMap;
 
 use jiff::{SignedDuration, Timestamp};
-use kube::api::{Api, ListParams};
+use kube::api::Api;
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::clock::deadline;
 use windlass_status::defaults::timeout;
 use windlass_status::processing::{has_timed_out, reachable_since};
 
-use crate::table;
+use crate::{table, unreadable};
 
 /// A clock that runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,16 +75,10 @@ pub type Clocks = HashMap<String, Running>;
 pub async fn read(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
     let bindings: Api<Binding> = api_in(client.clone(), &namespace);
-    let of_it = ListParams::default().labels(&format!(
-        "{}={}",
-        labels::PARENT_PLACEMENT,
-        placement.name_any()
-    ));
-    let bindings = bindings
-        .list(&of_it)
-        .await
-        .map_err(ApiError::from_kube)?
-        .items;
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name_any());
+    let found = once::list(&bindings, Some(&label)).await?;
+    unreadable::warn(&found.unreadable);
+    let mut bindings = found.objects;
     let is_running = |binding: &Binding| {
         let status = binding.status.as_ref();
         status.is_some_and(|status| status.processing_since.is_some())
@@ -92,12 +87,13 @@ pub async fn read(client: &Client, placement: &Placement) -> Result<Clocks, ApiE
         return Ok(Clocks::new());
     }
     let clusters: Api<MemberCluster> = Api::all(client.clone());
-    let clusters = clusters
-        .list(&ListParams::default())
-        .await
-        .map_err(ApiError::from_kube)?
-        .items;
-    Ok(of(placement, bindings.iter(), clusters.iter()))
+    let clusters = once::list(&clusters, None).await?;
+    unreadable::warn(&clusters.unreadable);
+    // Their clocks would seem to be paused.
+    for cluster in &clusters.unreadable {
+        bindings.retain(|binding| binding.spec.target_cluster != cluster.key.name);
+    }
+    Ok(of(placement, bindings.iter(), clusters.objects.iter()))
 }
 
 /// The same, of what was read.

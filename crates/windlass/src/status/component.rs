@@ -10,6 +10,7 @@ use kube::api::{Api, ApiResource, DynamicObject};
 use serde::Serialize;
 use serde_json::Value;
 use windlass_api::{ObjectKey, Time};
+use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_status::health::{self, Health};
 use windlass_status::kstatus::Status;
@@ -80,8 +81,7 @@ pub async fn read(
     namespace: &str,
     name: &str,
 ) -> Result<(ApiResource, Value), Failure> {
-    let kinds = Discovery::new(client.clone()).preferred().await;
-    let kinds = kinds.map_err(|error| api_failure("listing the API server's kinds", &error))?;
+    let kinds = kinds(client).await?;
     let kind = meant.find(&kinds)?;
     let resource = &kind.resource;
     let namespace = match (kind.namespaced, namespace) {
@@ -117,6 +117,12 @@ pub async fn read(
         )
         .into()),
     }
+}
+
+/// The kinds that the API server has.
+pub async fn kinds(client: &Client) -> Result<Vec<KnownKind>, Failure> {
+    let kinds = Discovery::new(client.clone()).preferred().await;
+    kinds.map_err(|error| api_failure("listing the API server's kinds", &error))
 }
 
 impl Summary {

@@ -1,8 +1,5 @@
 //! Overrides that change nothing, and why.
 
-use std::fmt::Debug;
-
-use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
@@ -10,12 +7,14 @@ use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
 use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_render::Placed;
 
 use crate::cli::{Failure, api_failure};
 use crate::members::list_metadata;
+use crate::unreadable;
 
 /// Which placements are looked at.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -70,12 +69,13 @@ fn line<K: Kind>(of: &K, placements: &[Placed<'_>], among: Among) -> Option<Stri
 
 async fn list<K>(client: &Client) -> Result<Vec<K>, Failure>
 where
-    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let api: Api<K> = Api::all(client.clone());
-    let found = api.list(&ListParams::default()).await;
-    match found.map_err(ApiError::from_kube) {
-        Ok(found) => Ok(found.items),
+    match once::list(&Api::<K>::all(client.clone()), None).await {
+        Ok(found) => {
+            unreadable::warn(&found.unreadable);
+            Ok(found.objects)
+        }
         Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Vec::new()),
         Err(error) => Err(api_failure("reading the overrides", &error)),
     }

@@ -7,6 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::text;
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::Found;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of;
 
@@ -18,7 +19,7 @@ use crate::members::list_metadata;
 pub async fn read(
     client: &Client,
     namespace: &str,
-    placements: &[Placement],
+    placements: &Found<Placement>,
 ) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut missing = without(bound(client, namespace).await?, placements);
     if !missing.is_empty() {
@@ -30,10 +31,13 @@ pub async fn read(
 
 fn without(
     mut bound: BTreeMap<ObjectKey, usize>,
-    placements: &[Placement],
+    placements: &Found<Placement>,
 ) -> BTreeMap<ObjectKey, usize> {
-    for placement in placements {
+    for placement in &placements.objects {
         bound.remove(&ObjectKey::of(placement));
+    }
+    for placement in &placements.unreadable {
+        bound.remove(&placement.key);
     }
     bound
 }
@@ -84,8 +88,11 @@ mod tests {
             (ObjectKey::cluster("web"), 2),
             (ObjectKey::namespaced("a", "b"), 1),
         ]);
-        let shop = Placement::new("shop", Default::default());
-        let text = text(&without(bound, &[shop]));
+        let mut found = Found::default();
+        found
+            .objects
+            .push(Placement::new("shop", Default::default()));
+        let text = text(&without(bound, &found));
         for part in ["web does not exist", "on 2 clusters", "a/b does not exist"] {
             assert!(text.contains(part), "{text}");
         }

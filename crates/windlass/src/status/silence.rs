@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use kube::api::ListParams;
 use kube::{Api, Client};
 use windlass_aggregator::reachable;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
+use windlass_cluster::cache::once;
+
+use crate::unreadable;
 
 /// Marks the entries of unreachable clusters. Users who can't read the clusters see the statuses as they are.
 pub async fn mark(client: &Client, placements: &mut [Placement]) {
@@ -16,10 +18,11 @@ pub async fn mark(client: &Client, placements: &mut [Placement]) {
         return;
     }
     let api: Api<MemberCluster> = Api::all(client.clone());
-    let Ok(clusters) = api.list(&ListParams::default()).await else {
+    let Ok(clusters) = once::list(&api, None).await else {
         return;
     };
-    let clusters: Vec<_> = clusters.items.into_iter().map(Arc::new).collect();
+    unreadable::warn(&clusters.unreadable);
+    let clusters: Vec<_> = clusters.objects.into_iter().map(Arc::new).collect();
     let unreachable = reachable::unreachable(&clusters);
     for placement in placements {
         let generation = placement.metadata.generation.unwrap_or_default();

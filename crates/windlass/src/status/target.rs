@@ -3,15 +3,17 @@
 //! | words | what |
 //! |---|---|
 //! | none | all placements |
-//! | `NAME` | a placement |
-//! | `crp/NAME`, `rp/NAME`, or the kind in full | a placement of that kind |
+//! | `NAME`, `crp/NAME`, `rp/NAME` | a placement, as in every command |
 //! | `addons` | all Addons |
 //! | `addon/NAME` | an Addon |
 //! | `KIND.GROUP/NAME`; `KIND/NAME` where only one group has it | an object of any kind |
 //!
-//! A kind is its plural, or its name in any case. `KIND NAME` is as good as `KIND/NAME`.
+//! A kind is its plural, or its name in any case. `KIND NAME` is as good as `KIND/NAME`. `NAMESPACE/NAME` looks
+//! the same, so the caller asks the server which of them exists.
 
 use windlass_cluster::discovery::KnownKind;
+
+use crate::reference::{PLACEMENTS, Reference};
 
 /// How to name things, for who did not.
 const FORMS: &str = "use NAME for a placement, addon/NAME for an Addon, and KIND.GROUP/NAME for another kind, \
@@ -23,24 +25,13 @@ pub enum Target {
     /// All placements.
     Placements,
     /// A placement.
-    Placement(String, Kind),
+    Placement(Reference),
     /// All Addons.
     Addons,
     /// An Addon.
     Addon(String),
     /// An object of another kind.
     Object(KindNames, String),
-}
-
-/// Which kind of placement.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// It depends on whether a namespace is given.
-    Either,
-    /// A ClusterResourcePlacement.
-    Cluster,
-    /// A ResourcePlacement.
-    Namespaced,
 }
 
 /// The names of a kind.
@@ -61,6 +52,12 @@ impl Target {
         let Some(what) = what else {
             return Ok(Self::Placements);
         };
+        let placement = |word: &str| {
+            let reference = Reference::parse(word, &PLACEMENTS);
+            reference
+                .map(Self::Placement)
+                .map_err(|error| error.to_string())
+        };
         let (kind, name) = match (what.split_once('/'), name) {
             (None, Some(name)) => (what, name),
             (Some((kind, name)), None) => (kind, name),
@@ -68,16 +65,18 @@ impl Target {
             (None, None) if KindNames::of(what).are(&["addons"], windlass_api::addon::GROUP) => {
                 return Ok(Self::Addons);
             }
-            (None, None) => return Ok(Self::Placement(what.to_owned(), Kind::Either)),
+            (None, None) => return placement(what),
         };
+        if PLACEMENTS.scope(kind).is_some() {
+            return placement(&format!("{kind}/{name}"));
+        }
         if kind.is_empty() || name.is_empty() || name.contains('/') {
             return Err(format!("{what:?} is not valid: {FORMS}"));
         }
         let (kind_names, name) = (KindNames::of(kind), name.to_owned());
-        Ok(match kind_names.placement() {
-            Some(kind) => Self::Placement(name, kind),
-            None if is_addon(&kind_names) => Self::Addon(name),
-            None => Self::Object(kind_names, name),
+        Ok(match is_addon(&kind_names) {
+            true => Self::Addon(name),
+            false => Self::Object(kind_names, name),
         })
     }
 }
@@ -100,23 +99,6 @@ impl KindNames {
 
     fn are(&self, kinds: &[&str], group: &str) -> bool {
         kinds.contains(&self.kind.as_str()) && self.group.as_deref().is_none_or(|is| is == group)
-    }
-
-    fn placement(&self) -> Option<Kind> {
-        let group = windlass_api::PLACEMENT_GROUP;
-        let cluster = [
-            "crp",
-            "clusterresourceplacement",
-            "clusterresourceplacements",
-        ];
-        let namespaced = ["rp", "resourceplacement", "resourceplacements"];
-        if self.are(&cluster, group) {
-            Some(Kind::Cluster)
-        } else if self.are(&namespaced, group) {
-            Some(Kind::Namespaced)
-        } else {
-            None
-        }
     }
 
     /// The kind that they mean, of those that a server has.
@@ -175,8 +157,8 @@ mod tests {
     use super::*;
     use kube::core::{ApiResource, GroupVersionKind};
 
-    fn placement(name: &str, kind: Kind) -> Target {
-        Target::Placement(name.into(), kind)
+    fn placement(word: &str) -> Target {
+        Target::Placement(Reference::parse(word, &PLACEMENTS).unwrap())
     }
 
     fn object(kind: &str, group: Option<&str>, name: &str) -> Target {
@@ -193,22 +175,18 @@ mod tests {
         let runtime = object("runtimes", Some("workloads.windlass.dev"), "web");
         let rows = [
             (None, None, Target::Placements),
-            (Some("web"), None, placement("web", Kind::Either)),
-            (Some("a.b"), None, placement("a.b", Kind::Either)),
-            (Some("crp/addons"), None, placement("addons", Kind::Cluster)),
-            (
-                Some("ResourcePlacement/web"),
-                None,
-                placement("web", Kind::Namespaced),
-            ),
+            (Some("web"), None, placement("web")),
+            (Some("a.b"), None, placement("a.b")),
+            (Some("crp/addons"), None, placement("crp/addons")),
+            (Some("ResourcePlacement/web"), None, placement("rp/web")),
             (
                 Some("rp.placement.kubernetes-fleet.io"),
                 Some("web"),
-                placement("web", Kind::Namespaced),
+                placement("rp/web"),
             ),
             (Some("addons"), None, Target::Addons),
             (Some("Addons.addons.windlass.dev"), None, Target::Addons),
-            (Some("addon"), None, placement("addon", Kind::Either)),
+            (Some("addon"), None, placement("addon")),
             (Some("addon/web"), None, addon.clone()),
             (Some("addons.addons.windlass.dev/web"), None, addon.clone()),
             (Some("addon"), Some("web"), addon),

@@ -68,8 +68,7 @@ async fn until_complete(
         return Err(format!("watching the placement failed: {why}").into());
     }
     let draw = |screen: &mut Screen| {
-        let placement = cache
-            .get(key)
+        let placement = follow::current(cache, key)?
             .ok_or_else(|| format!("{} has been deleted", text(key)))?;
         if screen.show(&*placement, clock::now())? == Reader::Gone {
             return Ok(Progress::Over);

@@ -139,7 +139,7 @@ fn credentials_for_another_cluster_are_not_used() {
     fleet.kubectl("hub", &mark);
     eventually("the cluster's status says what to do", || {
         let message = condition(&fleet, "member-1", "CredentialsValid", "message");
-        message.contains("run windlass join member-1 --replace again")
+        message.contains("run windlass join member-1 --replace --member-context CONTEXT")
     });
     change(&fleet, "1");
     drop(fleet.settled(|line| !line.contains("memberclusters")));

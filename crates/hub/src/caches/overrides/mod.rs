@@ -32,7 +32,7 @@ use windlass_api::overrides::{
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
+use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
 pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
 
@@ -136,6 +136,34 @@ impl Overrides {
         }
     }
 
+    /// As [`Self::read_only`], for the ResourceOverrides of one namespace.
+    pub(crate) fn in_namespace(client: &Client, caches: &CacheSet, namespace: &str) -> Self {
+        let config = watcher::Config::default;
+        let api = Api::namespaced(client.clone(), namespace);
+        let overrides = Cache::start("overrides", api, config(), by_subject());
+        let api = Api::namespaced(client.clone(), namespace);
+        let snapshots = Cache::start("overrides", api, config(), by_parent());
+        Self {
+            of_cluster: cache("overrides", None, by_subject()),
+            of_namespace: caches.add(&ResourceOverride::plural(&()), overrides),
+            cluster_snapshots: cache("overrides", None, by_parent()),
+            snapshots: caches.add(&ResourceOverrideSnapshot::plural(&()), snapshots),
+            asking: Asking::default(),
+            store_failures: StoreFailures::default(),
+        }
+    }
+
+    /// Waits until the API server refuses a first list.
+    pub(crate) async fn refusal(&self) -> ApiError {
+        tokio::select! {
+            biased;
+            error = refusal(&self.of_cluster) => error,
+            error = refusal(&self.of_namespace) => error,
+            error = refusal(&self.cluster_snapshots) => error,
+            error = refusal(&self.snapshots) => error,
+        }
+    }
+
     /// Caches that only a test fills. A change wakes the placements that it affects.
     #[cfg(test)]
     fn detached(triggers: &impl Triggers, bindings: &ScopedCache<Binding>) -> Self {
@@ -184,6 +212,19 @@ where
             caches.add(&K::plural(&()), cache)
         }
         None => Cache::detached(name, options),
+    }
+}
+
+async fn refusal<K>(cache: &Cache<K>) -> ApiError
+where
+    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
+{
+    loop {
+        cache.wait_failing(true).await;
+        match cache.failure() {
+            Some(error @ ApiError::Rejected(_)) if !cache.is_synced() => return error,
+            _ => cache.wait_failing(false).await,
+        }
     }
 }
 

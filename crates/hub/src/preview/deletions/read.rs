@@ -11,6 +11,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope, Snapshot};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::render::{self, Origin};
@@ -187,22 +188,25 @@ async fn existing(
     unread: &mut BTreeSet<String>,
 ) -> Result<BTreeMap<ObjectKey, Proposal>, ApiError> {
     let namespace = live.picture.key().namespace;
-    let mut all: Vec<Arc<Placement>> = Vec::new();
+    let mut all: Vec<Placement> = Vec::new();
     for scope in Scope::BOTH {
         let api = Api::all_with(client.clone(), &scope);
-        let mut listed = permitted(live::list(&api, None).await)?;
+        let mut listed = permitted(once::list(&api, None).await)?;
         if listed.is_none() && scope == Scope::Namespaced && !namespace.is_empty() {
-            listed = permitted(live::list(&api_in(client.clone(), &namespace), None).await)?;
+            listed = permitted(once::list(&api_in(client.clone(), &namespace), None).await)?;
         }
         match (listed, scope) {
-            (Some(listed), _) => all.extend(listed),
+            (Some(listed), _) => {
+                all.extend(listed.objects);
+                unread.extend(listed.unreadable.iter().map(|other| other.key.to_string()));
+            }
             (None, Scope::Cluster) => drop(unread.insert("ClusterResourcePlacements".to_owned())),
             (None, Scope::Namespaced) => drop(unread.insert("ResourcePlacements".to_owned())),
         }
     }
-    let proposal = |placement: Arc<Placement>| {
+    let proposal = |placement: Placement| {
         let proposal = Proposal {
-            placement: Arc::unwrap_or_clone(placement),
+            placement,
             exists: true,
             filter: live.filter.clone(),
         };

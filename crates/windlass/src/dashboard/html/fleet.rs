@@ -21,7 +21,9 @@ pub fn list(route: &Route, fleet: &Fleet) -> Content {
     };
     let rows = html! { @for cluster in fleet.clusters.iter().take(route.rows) { (row(cluster)) } };
     let empty = match fleet.health.is_empty() {
-        true => "The fleet has no clusters. Add one with windlass join.",
+        true => {
+            "The fleet has no clusters. To add one: windlass join NAME --member-context CONTEXT"
+        }
         false => "No cluster matches.",
     };
     let body = html! {

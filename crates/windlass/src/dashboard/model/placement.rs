@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{AWAITS_CHANGE, ManifestReason, SCHEDULED, Stage};
+use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{
     PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
@@ -217,8 +217,7 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
 
 /// Whether a cluster waits for a change that keeps the version.
 pub fn awaits_change(entry: &Entry) -> bool {
-    condition(entry, Stage::RolloutStarted)
-        .is_some_and(|started| started.message.ends_with(AWAITS_CHANGE))
+    condition(entry, Stage::RolloutStarted).is_some_and(is_change_pending)
 }
 
 fn number(index: Option<&str>) -> Option<u64> {

@@ -130,3 +130,17 @@ async fn a_page_does_not_wait_long_for_details() {
     );
     assert!(reader.briefly::<Placement>("").await.is_ok());
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_unreadable_object_is_named_and_the_rest_is_listed() {
+    let names: Vec<String> = (0..EXPLAINED + 2).map(|at| format!("later-{at}")).collect();
+    let later = |name| json!({"metadata": {"name": name}, "spec": {"identity": 1}});
+    let readable = json!(*cluster("east", &json!({}), ""));
+    let objects = names.iter().map(later).chain([readable]);
+    let objects = objects.map(|object| ("memberclusters", object));
+    let account = Arc::new(Account::with(objects.collect()));
+    let mut reader = reader(&account, &Feeds::new());
+    assert_eq!(reader.all::<MemberCluster>().await.unwrap().len(), 1);
+    let notices = format!("{:?}", reader.notices());
+    assert!(names.iter().all(|name| notices.contains(name)), "{notices}");
+}

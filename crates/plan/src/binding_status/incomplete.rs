@@ -1,0 +1,261 @@
+//! Whether a binding's status lists all differences that ReportDiff has found.
+
+use windlass_api::Condition;
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::{Stage, Status};
+use windlass_render::differences::ObjectDiff;
+use windlass_status::conditions::{find, is_true};
+
+use super::report::Report;
+use crate::works::meta::WorkMeta;
+
+/// Condition of a binding whose DiffReported is True although differences may be missing from `diffedPlacements`.
+pub(crate) const DIFF_INCOMPLETE: &str = "DiffIncomplete";
+/// Condition of a Work whose agent has dropped details from its status.
+const STATUS_TRIMMED: &str = "StatusTrimmed";
+/// Earlier hubs mentioned an omission only in the message of DiffReported. Never change these words.
+const LEGACY_OMISSIONS: [&str; 3] = [
+    "omitted from the lists to limit the size of the status",
+    "the lists of objects are omitted because",
+    "the result is an estimate for",
+];
+
+/// Why differences may be missing.
+#[derive(Clone, Copy)]
+pub(crate) enum Omission {
+    SizeLimit,
+    StatusRejected,
+    Estimated,
+}
+
+impl Omission {
+    const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::SizeLimit => (
+                "SizeLimit",
+                "Some differences are omitted to limit the size of the status",
+            ),
+            Self::StatusRejected => (
+                "StatusRejected",
+                "The differences are omitted because the API server rejected the status with them",
+            ),
+            Self::Estimated => (
+                "Estimated",
+                "The cluster rejected a dry run, so some differences may be missing",
+            ),
+        }
+    }
+}
+
+/// Whether nothing differs on the cluster, except what the status lists.
+#[must_use]
+pub fn lists_all_differences(status: &BindingStatus) -> bool {
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    let has_legacy_omission = |reported: &Condition| {
+        LEGACY_OMISSIONS
+            .iter()
+            .any(|words| reported.message.contains(words))
+    };
+    // The cluster has a leftover and the hub does not, but it is in no list of differences.
+    let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
+    diff_reported(status).is_some_and(|reported| !has_legacy_omission(reported))
+        && !is_true(conditions, DIFF_INCOMPLETE)
+        && !has_leftovers
+}
+
+fn diff_reported(status: &BindingStatus) -> Option<&Condition> {
+    let found = find(status.conditions.as_deref()?, Stage::DiffReported.as_str());
+    found.filter(|reported| reported.status == Status::True.as_str())
+}
+
+/// Adds the condition if DiffReported is True. It has the same time, so that an unchanged status needs no write.
+pub(crate) fn mark(status: &mut BindingStatus, why: Omission) {
+    let Some(reported) = diff_reported(status) else {
+        return;
+    };
+    let (reason, message) = why.words();
+    let incomplete = Condition {
+        type_: DIFF_INCOMPLETE.to_owned(),
+        reason: reason.to_owned(),
+        message: message.to_owned(),
+        ..reported.clone()
+    };
+    let conditions = status.conditions.get_or_insert_default();
+    conditions.retain(|condition| condition.type_ != DIFF_INCOMPLETE);
+    conditions.push(incomplete);
+}
+
+impl Report<'_> {
+    /// Notes whether the lists lack something of what the hub has found.
+    pub(super) fn check_against(&mut self, found: &[ObjectDiff]) {
+        let fields = found.iter().map(|object| &object.fields);
+        if fields.clone().any(|fields| fields.is_degraded) {
+            mark(&mut self.status, Omission::Estimated);
+        }
+        let differing = fields.filter(|fields| !fields.is_empty());
+        self.check_counts(differing.map(|fields| fields.listed.len() + fields.omitted));
+    }
+
+    /// Notes whether the lists lack something of what an agent has found. Call it after [`Self::reading`].
+    pub fn check_against_works<'w>(&mut self, works: impl Iterator<Item = &'w WorkMeta> + Clone) {
+        let statuses = works.filter_map(|work| work.status.as_ref());
+        if statuses
+            .clone()
+            .any(|status| is_true(&status.conditions, STATUS_TRIMMED))
+        {
+            mark(&mut self.status, Omission::SizeLimit);
+        }
+        let manifests = statuses.flat_map(|status| status.manifest_conditions.iter().flatten());
+        let differing = manifests.filter_map(|manifest| manifest.diff_details.as_ref());
+        self.check_counts(
+            differing.map(|details| details.observed_diffs.as_ref().map_or(0, Vec::len)),
+        );
+    }
+
+    /// `found` has the number of differences of each object.
+    fn check_counts(&mut self, found: impl Iterator<Item = usize>) {
+        let listed = self.status.diffed_placements.iter().flatten();
+        let listed = listed.map(|object| object.observed_diffs.as_ref().map_or(0, Vec::len));
+        // An object counts even if its entry has no fields.
+        let entries = |fields: usize| 1 + fields;
+        if listed.map(entries).sum::<usize>() < found.map(entries).sum() {
+            mark(&mut self.status, Omission::SizeLimit);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use jiff::Timestamp;
+    use serde_json::{Value, json};
+    use windlass_api::scoped::Binding;
+    use windlass_render::differences::{DiffKind, FieldDiffs};
+    use windlass_render::manifest::ManifestId;
+
+    use super::*;
+    use crate::lists::bare;
+    use crate::works::read::{Seen, read};
+
+    fn condition(type_: &str, message: &str) -> Value {
+        json!({"type": type_, "status": "True", "reason": "R", "message": message, "observedGeneration": 1,
+            "lastTransitionTime": Timestamp::UNIX_EPOCH})
+    }
+
+    fn status(fill: impl FnOnce(&mut Report<'_>)) -> BindingStatus {
+        let mut binding = Binding::default();
+        binding.spec.apply_strategy =
+            serde_json::from_value(json!({"type": "ReportDiff"})).unwrap();
+        let mut report = Report {
+            binding: &binding,
+            previous: &[],
+            now: Timestamp::UNIX_EPOCH,
+            status: BindingStatus::default(),
+        };
+        fill(&mut report);
+        report.status
+    }
+
+    fn pushed(objects: usize, fields: &FieldDiffs) -> BindingStatus {
+        let object = |number: usize| ObjectDiff {
+            id: ManifestId {
+                name: number.to_string(),
+                ..ManifestId::default()
+            },
+            envelope: None,
+            kind: DiffKind::Diff,
+            generation: None,
+            fields: Arc::new(fields.clone()),
+        };
+        let found: Vec<_> = (0..objects).map(object).collect();
+        status(|report| report.compared(&[], &found, &[], &[]))
+    }
+
+    fn pulled(objects: usize, fields: usize, more: &str) -> BindingStatus {
+        let time = Timestamp::UNIX_EPOCH;
+        let diffs = vec![json!({"path": "/data/k", "valueInHub": "v".repeat(100)}); fields];
+        let manifest = |number: usize| {
+            json!({"identifier": {"ordinal": number, "name": number.to_string()}, "conditions": [],
+                "diffDetails": {"observationTime": time, "firstDiffedObservedTime": time, "observedDiffs": diffs}})
+        };
+        let work = json!({"metadata": {"generation": 1}, "status": {
+            "conditions": [condition("DiffReported", ""), condition(more, "")],
+            "manifestConditions": Vec::from_iter((0..objects).map(manifest))}});
+        let work: WorkMeta = serde_json::from_value(work).unwrap();
+        let seen = Seen {
+            name: "web-work",
+            live: Some(&work),
+            is_current: true,
+        };
+        status(|report| {
+            report.reading(read(&[seen], true), &[]);
+            report.check_against_works([&work].into_iter());
+        })
+    }
+
+    #[test]
+    fn every_omission_is_detected_without_the_messages() {
+        let one = FieldDiffs::missing();
+        let many = FieldDiffs {
+            omitted: 3,
+            ..FieldDiffs::missing()
+        };
+        let estimate = FieldDiffs {
+            is_degraded: true,
+            ..FieldDiffs::default()
+        };
+        let mut leftover = pushed(0, &one);
+        leftover.leftover_placements = Some(crate::lists::leftovers(&[(
+            ManifestId::default(),
+            String::new(),
+        )]));
+        for (about, mut status, expected) in [
+            ("nothing differs", pushed(0, &one), true),
+            ("100 objects", pushed(100, &one), true),
+            ("101 objects", pushed(101, &one), false),
+            ("too many fields", pushed(1, &many), false),
+            ("a rejected dry run", pushed(1, &estimate), false),
+            (
+                "a rejected status",
+                bare(pushed(1, &one), "too large").unwrap(),
+                false,
+            ),
+            ("an object that is no longer placed", leftover, false),
+            ("no report", BindingStatus::default(), false),
+            ("an agent's 100 objects", pulled(100, 16, "Other"), true),
+            ("an agent's 101 objects", pulled(101, 0, "Other"), false),
+            ("an agent's many fields", pulled(1, 5000, "Other"), false),
+            ("trimmed by the agent", pulled(1, 1, STATUS_TRIMMED), false),
+        ] {
+            for condition in status.conditions.iter_mut().flatten() {
+                condition.message.clear();
+            }
+            assert_eq!(lists_all_differences(&status), expected, "{about}");
+        }
+    }
+
+    #[test]
+    fn omissions_of_earlier_hubs_are_detected() {
+        for (message, expected) in [
+            ("Nothing differs", true),
+            (
+                "101 object(s) differ; 1 object(s) omitted from the lists to limit the size of the status",
+                false,
+            ),
+            (
+                "1 object(s) differ; the lists of objects are omitted because the API server rejected the status \
+                 with them: too large",
+                false,
+            ),
+            (
+                "Nothing differs; the result is an estimate for 1 object(s), because the cluster rejects",
+                false,
+            ),
+        ] {
+            let status = json!({"conditions": [condition("DiffReported", message)]});
+            let status = serde_json::from_value(status).unwrap();
+            assert_eq!(lists_all_differences(&status), expected, "{message}");
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! What all commands have in common: how they name a placement, and that they claim nothing that is not so.
+
+use serde_json::{Value, json};
+use windlass_tests::pages::shell;
+use windlass_tests::programs::documents;
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
+
+const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
+const PLACED: &str = r"
+{apiVersion: v1, kind: Namespace, metadata: {name: team}}
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: services}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: team}}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourcePlacement
+metadata: {name: web}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: Namespace, name: team, selectionScope: NamespaceOnly}]
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourcePlacement
+metadata: {name: app, namespace: team}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourcePlacement
+metadata: {name: app, namespace: services}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
+";
+
+const OLD_LEASE: &str = r"
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata: {name: windlass-hub, namespace: fleet-system}
+spec: {holderIdentity: earlier, leaseDurationSeconds: 1, renewTime: '2020-01-01T00:00:00.000000Z'}
+";
+
+pub(crate) fn tests() -> Vec<Group> {
+    vec![
+        scenarios! { set_up;
+            every_command_reads_every_form,
+            a_mistyped_name_is_an_error,
+            a_hub_without_an_election_is_not_called_stopped,
+            an_unreadable_object_is_named_and_never_counts_as_absent,
+        }
+        .build(),
+    ]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("commands", &["member-1"]);
+    fleet.apply("hub", PLACED);
+    expect(&fleet, "wait web team/app --timeout 2m", 0, &[]);
+    fleet
+}
+
+/// The exit code and all output of a command.
+fn windlass(fleet: &Fleet, command: &str) -> (Option<i32>, String) {
+    let out = shell(fleet, &format!("windlass {command}"))
+        .output()
+        .unwrap();
+    (
+        out.status.code(),
+        String::from_utf8([out.stdout, out.stderr].concat()).unwrap(),
+    )
+}
+
+#[track_caller]
+fn expect(fleet: &Fleet, command: &str, code: i32, parts: &[&str]) -> String {
+    let (actual, text) = windlass(fleet, command);
+    assert!(
+        actual == Some(code) && parts.iter().all(|part| text.contains(part)),
+        "{command}: {actual:?}: {text}"
+    );
+    text
+}
+
+fn every_command_reads_every_form(fleet: &Fleet) {
+    let long = "clusterresourceplacements.placement.kubernetes-fleet.io/web";
+    let forms = [
+        ("web", "web"),
+        ("crp/web", "web"),
+        (long, "web"),
+        ("app -n team", "team/app"),
+        ("rp/app -n team", "team/app"),
+        ("team/app", "team/app"),
+    ];
+    for (form, key) in forms {
+        expect(
+            fleet,
+            &format!("status {form}"),
+            0,
+            &[&format!("{key}: index")],
+        );
+        expect(
+            fleet,
+            &format!("wait {form}"),
+            0,
+            &[&format!("{key} is ready")],
+        );
+        expect(
+            fleet,
+            &format!("plan {form}"),
+            0,
+            &[&format!("{key}: exists")],
+        );
+        expect(fleet, &format!("diff {form}"), 0, &[]);
+        expect(fleet, &format!("recover {form}"), 0, &["nothing to decide"]);
+        expect(
+            fleet,
+            &format!("run list {form}"),
+            0,
+            &["there are no update runs"],
+        );
+        expect(
+            fleet,
+            &format!("rollback {form}"),
+            1,
+            &[&format!("{key} uses RollingUpdate")],
+        );
+    }
+    for command in [
+        "status", "wait", "plan", "diff", "recover", "run list", "rollback", "run show",
+    ] {
+        expect(
+            fleet,
+            &format!("{command} team/app -n shop"),
+            2,
+            &["but -n chooses shop"],
+        );
+    }
+    // This namespace has the name of a kind.
+    expect(fleet, "status services/app", 0, &["services/app: index"]);
+    expect(
+        fleet,
+        "status configmaps/c -n team",
+        0,
+        &["ConfigMap team/c"],
+    );
+}
+
+fn a_mistyped_name_is_an_error(fleet: &Fleet) {
+    for (command, code) in [
+        ("status typo", 1),
+        ("status team/typo", 1),
+        ("status typo --watch", 1),
+        ("wait typo", 1),
+        ("plan typo", 1),
+        ("plan typo --delete", 1),
+        ("diff typo", 2),
+        ("diff web --cluster typo", 2),
+        ("rollback typo", 1),
+        ("run list typo", 1),
+        ("run list team/typo --watch", 1),
+        ("recover typo", 1),
+        ("recover typo --accept hub", 1),
+        ("recover team/typo -o json", 1),
+        ("recover -n typo", 1),
+        ("recover --cluster typo", 1),
+        ("recover web --cluster typo --accept hub", 1),
+        ("orphans --cluster typo", 1),
+        ("orphans delete web-work --cluster typo --yes", 1),
+        ("orphans adopt web-work --cluster typo", 1),
+        ("drain typo", 1),
+        ("uncordon typo", 1),
+        ("leave typo", 1),
+        ("migrate typo --to pull --agent User:a", 1),
+        ("leave typo --ignore-not-found", 0),
+    ] {
+        expect(fleet, command, code, &["typo"]);
+    }
+}
+
+fn a_hub_without_an_election_is_not_called_stopped(fleet: &mut Fleet) {
+    let is_called_stopped =
+        |fleet: &Fleet| windlass(fleet, "status").1.contains("No hub is running");
+    fleet.kill_hub();
+    fleet.apply("hub", OLD_LEASE);
+    assert!(is_called_stopped(fleet));
+    let hub = fleet.spawn_hub(&["--leader-elect=false"]);
+    eventually("the old Lease no longer counts", || {
+        !is_called_stopped(fleet)
+    });
+    hub.signal("TERM");
+    eventually("the end of the hub shows", || is_called_stopped(fleet));
+    fleet.start_hub();
+}
+
+/// Lets the API server store anything, as the CRDs of a later version might.
+fn loosen_crds(fleet: &Fleet) {
+    for mut crd in documents(&fleet.windlass(&["crds"]).unwrap()) {
+        for version in crd["spec"]["versions"].as_array_mut().unwrap() {
+            version["schema"] = json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+        }
+        fleet.apply("hub", &crd.to_string());
+    }
+}
+
+fn an_unreadable_object_is_named_and_never_counts_as_absent(fleet: &mut Fleet) {
+    fleet.kill_hub();
+    loosen_crds(fleet);
+    let later = "metadata: {name: later}";
+    for object in [
+        format!("{API}, kind: ClusterStagedUpdateRun, {later}, spec: {{state: Later}}"),
+        format!(
+            "apiVersion: addons.windlass.dev/v1alpha1, kind: Addon, {later}, spec: {{chart: 1}}"
+        ),
+        format!(
+            "apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, {later}, spec: {{identity: 1}}"
+        ),
+    ] {
+        let object = format!("{{{object}}}");
+        eventually("the object is stored", || {
+            fleet
+                .try_kubectl("hub", "create -f -", Some(&object))
+                .is_ok()
+        });
+    }
+    let patch = |what: &str, patch: &str| {
+        let command = format!("patch {what} --type merge -p {patch}");
+        eventually("the object is changed", || {
+            fleet.try_kubectl("hub", &command, None).is_ok()
+        });
+    };
+    patch(
+        "crp web",
+        r#"{"spec":{"policy":{"placementType":"PickBest"}}}"#,
+    );
+    let web = "web can't be read: spec.policy.placementType";
+    let text = expect(fleet, "status", 0, &["team/app", web]);
+    assert!(!text.contains("does not exist"), "{text}");
+    for (command, code, parts) in [
+        ("status -o name", 0, &["/app\n", "/web\n"][..]),
+        (
+            "status --watch --timeout 3",
+            1,
+            &["team/app", "unreadable", web],
+        ),
+        ("status web", 1, &[web]),
+        ("wait web", 1, &[web]),
+        ("diff web", 2, &[web]),
+        ("status addons", 0, &["Addon later can't be read"]),
+        (
+            "run list",
+            0,
+            &["ClusterStagedUpdateRun later can't be read"],
+        ),
+        ("orphans", 0, &["checking later failed"]),
+        ("plan team/app", 0, &["member-1"]),
+        (
+            "drain member-1 --ignore-namespaced",
+            1,
+            &["web: can't be read"],
+        ),
+    ] {
+        expect(fleet, command, code, parts);
+    }
+    let listed = expect(fleet, "status -o json 2>/dev/null", 0, &[]);
+    let listed: Vec<Value> = serde_json::from_str(&listed).unwrap();
+    let states = listed.iter().map(|one| {
+        (
+            one["placement"].as_str().unwrap(),
+            one["unreadable"].is_string(),
+        )
+    });
+    assert_eq!(
+        Vec::from_iter(states),
+        [("app", false), ("app", false), ("web", true)]
+    );
+
+    let binding = fleet.get(
+        "hub",
+        "clusterresourcebindings",
+        "{.items[0].metadata.name}",
+    );
+    patch(
+        &format!("clusterresourcebinding {binding}"),
+        r#"{"spec":{"applyStrategy":{"type":"Later"}}}"#,
+    );
+    for (command, code) in [
+        ("orphans", 0),
+        ("orphans delete web-work --cluster member-1 --yes", 1),
+        ("recover", 1),
+        ("recover --accept hub", 1),
+        ("drain member-1 --ignore-namespaced", 1),
+    ] {
+        let text = expect(fleet, command, code, &[&binding, "can't be read"]);
+        assert!(
+            !text.contains("web-work") && !text.contains("nothing to decide"),
+            "{text}"
+        );
+    }
+    assert_eq!(
+        fleet.get("member-1", "ns team", "{.status.phase}"),
+        "Active"
+    );
+}
