@@ -16,7 +16,6 @@ use windlass_render::cause::{Diagnoses, Workload};
 
 use self::schedule::{Schedule, Seen};
 use crate::item::Item;
-use crate::member::Member;
 use crate::watches::{AT_ONCE, Wake};
 
 /// See the module.
@@ -32,15 +31,6 @@ struct State {
     schedule: Schedule,
     task: Option<JoinHandle<()>>,
     is_stopped: bool,
-}
-
-impl Member {
-    /// What is known about the workloads that were not available in the last delivery of a Work.
-    #[must_use]
-    pub fn diagnoses(&self, work: &str) -> Diagnoses {
-        let state = self.causes.state.lock();
-        state.schedule.diagnoses(work, clock::monotonic())
-    }
 }
 
 impl Causes {
@@ -74,6 +64,11 @@ impl Causes {
         if let Some(again) = again {
             (self.wake)(work, again);
         }
+    }
+
+    pub fn diagnoses(&self, work: &str) -> Diagnoses {
+        let state = self.state.lock();
+        state.schedule.diagnoses(work, clock::monotonic())
     }
 
     /// Forgets a Work that no longer applies anything.

@@ -15,6 +15,7 @@ use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Discovery, Gate, Writer};
+use windlass_render::cause::Diagnoses;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Record, Revision};
@@ -138,6 +139,12 @@ impl Member {
             let revision = record.digest.and(record.revision);
             revision.filter(|revision| revision.placement_uid == uid)
         })
+    }
+
+    /// What is known about the workloads that were not available in the last delivery of a Work.
+    #[must_use]
+    pub fn diagnoses(&self, work: &str) -> Diagnoses {
+        self.causes.diagnoses(work)
     }
 
     /// When the cluster last answered a delivery or a removal; none before the first time.
