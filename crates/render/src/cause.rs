@@ -9,6 +9,7 @@
 //! the problem does.
 
 mod container;
+mod context;
 mod evidence;
 mod objects;
 mod pod;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
 
+use self::context::Context;
 pub use self::evidence::{Evidence, Source};
 pub use self::workload::{State, Workload};
 use crate::manifest::ManifestId;
@@ -101,7 +103,7 @@ pub fn diagnose(
         return None;
     }
     let pods = evidence.newest_pods(workload);
-    let context = pod::Context {
+    let context = Context {
         evidence,
         is_job: workload.is_job(),
         was_restarting: previous.is_some_and(Finding::is_intermittent),
@@ -141,7 +143,7 @@ pub fn needs_events(diagnosis: Option<&Diagnosis>) -> bool {
 
 /// Why the workload's controller can't create Pods. An event outlives its problem, so it counts only while Pods are
 /// missing, and until the next Pod is created.
-fn rejection(workload: &Workload, context: &pod::Context<'_>) -> Option<Finding> {
+fn rejection(workload: &Workload, context: &Context<'_>) -> Option<Finding> {
     let events = context.evidence.events_of(&workload.uid).iter();
     let event = events
         .filter(|event| workload.lacks_pods && event.reason == "FailedCreate")

@@ -2,8 +2,8 @@
 
 use windlass_api::cause::Cause;
 
+use super::context::{Context, SHORT_WAIT};
 use super::objects::{Container, ContainerStatus, Event, Pod, Probe, Terminated, Waiting};
-use super::pod::{Context, SHORT_WAIT};
 use super::{Finding, wording};
 
 /// The kubelet forgets a container's crashes after it has run for this many seconds.

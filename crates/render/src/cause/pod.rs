@@ -1,43 +1,17 @@
 //! The problems of a Pod before its containers run.
 
-use jiff::Timestamp;
 use windlass_api::cause::Cause;
 
-use super::evidence::Evidence;
+use super::context::{Context, SHORT_WAIT};
 use super::objects::{Event, Pod};
 use super::{Finding, container, wording};
 
-/// The seconds that a Pod may wait for a node, or for an object that is applied with it.
-pub(super) const SHORT_WAIT: i64 = 10;
 /// The seconds that a Pod may wait for a volume or its network.
 const LONG_WAIT: i64 = 20;
 /// The seconds that a volume may take to be provisioned for the node that the scheduler has chosen.
 const PROVISIONING: i64 = 60;
 /// The kubelet repeats an event within this many seconds while its problem lasts.
 const REPEATED: i64 = 600;
-
-/// What all Pods of a workload share.
-pub(super) struct Context<'a> {
-    pub evidence: &'a Evidence,
-    pub is_job: bool,
-    /// The last diagnosis found a container that keeps failing.
-    pub was_restarting: bool,
-    /// When the workload's last Pod was created.
-    pub newest: Option<Timestamp>,
-    pub now: Timestamp,
-}
-
-impl Context<'_> {
-    /// The seconds since a time.
-    pub fn age(&self, time: Option<Timestamp>) -> Option<i64> {
-        time.map(|time| self.now.duration_since(time).as_secs())
-    }
-
-    fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
-        let age = self.age(pod.metadata.creation_timestamp);
-        age.is_none_or(|age| age >= seconds)
-    }
-}
 
 pub(super) fn findings(pod: &Pod, context: &Context<'_>) -> Vec<Finding> {
     match pod.status.phase.as_str() {
