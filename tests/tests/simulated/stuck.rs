@@ -160,7 +160,7 @@ fn a_restart_repeats_no_status_and_no_event(fleet: &mut Fleet) {
     fleet.kill_hub();
     fleet.start_hub_with(&HUB_FLAGS);
     eventually("the metric is back", || series(fleet, "web") == before.1);
-    fleet.settled(|_| true);
+    drop(fleet.settled(|_| true));
     assert_eq!(version(fleet), before.0);
     assert_eq!(events(fleet, "web").len(), 1);
 }
