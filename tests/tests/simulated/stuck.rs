@@ -11,7 +11,8 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
-const HUB_FLAGS: [&str; 2] = ["--cluster-unhealthy-threshold=5s", "--leader-elect=false"];
+/// A hub that starts again need not wait for the Lease.
+const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 
 pub fn tests() -> Vec<Group> {
@@ -81,10 +82,20 @@ fn ready(fleet: &Fleet, placement: &str, field: &str) -> String {
 }
 
 fn events(fleet: &Fleet, placement: &str) -> Vec<String> {
-    let selector = format!("reason=RolloutBlocked,involvedObject.name={placement}");
-    let what = format!("events -n default --field-selector={selector}");
-    let notes = fleet.get("hub", &what, "{range .items[*]}{.type}:{.message}|{end}");
-    notes.split_terminator('|').map(str::to_owned).collect()
+    let list = fleet.kubectl("hub", "get events.events.k8s.io -n default -o json");
+    let list: serde_json::Value = serde_json::from_str(&list).unwrap();
+    let all = list["items"].as_array().unwrap().iter();
+    all.filter(|event| {
+        event["reason"] == "RolloutBlocked" && event["regarding"]["name"] == placement
+    })
+    .filter_map(|event| {
+        Some(format!(
+            "{}:{}",
+            event["type"].as_str()?,
+            event["note"].as_str()?
+        ))
+    })
+    .collect()
 }
 
 fn series(fleet: &Fleet, placement: &str) -> Vec<String> {

@@ -99,7 +99,7 @@ pub fn an_unreachable_cluster_is_not_ready_by_its_last_report(fleet: &mut Fleet)
 
 fn in_kubefleet_form(fleet: &mut Fleet) {
     fleet.kill_hub();
-    fleet.start_hub_with(&[HUB_FLAGS[0], HUB_FLAGS[1], "--status-form=kubefleet"]);
+    fleet.start_hub_with(&[HUB_FLAGS[0], "--status-form=kubefleet"]);
     eventually("the status has no summary", || {
         ready(fleet, "rp own -n bare", "status").is_empty()
     });
