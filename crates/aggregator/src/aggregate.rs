@@ -250,9 +250,7 @@ fn decided(
 
 /// Copies the condition that says why a workload is not available.
 fn add_cause(view: &AggregateView<'_>, cluster: &mut Cluster<'_>) {
-    if view.status_form == StatusForm::KubeFleet
-        || cluster.status(Stage::Available) != Some(Status::False)
-    {
+    if view.status_form == StatusForm::KubeFleet || cluster.status(Stage::Available).is_none() {
         return;
     }
     let binding = view.bindings.get(cluster.name);

@@ -108,7 +108,7 @@ pub fn selected<'a>(
         view.latest.is_some_and(|latest| latest.name == snapshot)
     };
     if binding.is_some_and(|found| found.held_back && has_latest(found)) {
-        builder.awaits_change(view.status_form);
+        builder.awaits_change();
     }
     builder.entry.conditions = Some(builder.conditions);
     let wanted = binding
@@ -153,16 +153,16 @@ pub fn unfilled(
     }
 }
 
-/// Extension: the reason of a cluster's RolloutStarted True if the cluster has the latest snapshot, but waits for
-/// changed overrides or a changed apply strategy.
+/// Extension: a condition of a cluster's entry, and its reason. It exists only while it is True.
 const CHANGE_PENDING: &str = "ChangePending";
-/// Earlier hubs, and KubeFleet's form, have only this ending of the message. Never change it.
-const LEGACY_CHANGE_PENDING: &str = "of the apply strategy waits for its turn";
 
-/// Whether a cluster's condition says that the cluster waits for a change that keeps its index.
+/// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
 #[must_use]
-pub fn is_change_pending(condition: &Condition) -> bool {
-    condition.reason == CHANGE_PENDING || condition.message.ends_with(LEGACY_CHANGE_PENDING)
+pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
+    conditions::is_true(
+        entry.conditions.as_deref().unwrap_or_default(),
+        CHANGE_PENDING,
+    )
 }
 
 /// Name of the snapshot with that index: the one that a binding asks for, or else the one in its status.
@@ -233,16 +233,22 @@ impl Builder<'_> {
         self.statuses[stage as usize] = Some(status);
     }
 
-    fn awaits_change(&mut self, form: StatusForm) {
-        let is_started = |condition: &&mut Condition| {
+    fn awaits_change(&mut self) {
+        let is_started = |condition: &Condition| {
             condition.type_ == Stage::RolloutStarted.as_str()
                 && conditions::status(condition) == Status::True
         };
-        if let Some(started) = self.conditions.iter_mut().find(is_started) {
-            started.message += AWAITS_CHANGE;
-            if form != StatusForm::KubeFleet {
-                CHANGE_PENDING.clone_into(&mut started.reason);
-            }
+        if let Some(at) = self.conditions.iter().position(is_started) {
+            self.conditions[at].message += AWAITS_CHANGE;
+            let pending = NewCondition {
+                type_: CHANGE_PENDING,
+                status: Status::True,
+                reason: CHANGE_PENDING,
+                message: String::new(),
+                observed_generation: Some(self.generation),
+            };
+            self.conditions
+                .insert(at + 1, pending.build(self.previous, self.now));
         }
     }
 

@@ -61,7 +61,8 @@ pub fn rolling<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup
 }
 
 /// External: the conditions are about the index that all clusters observe. If there is none, nothing is known for the
-/// placement as a whole, unless a version that all should get has failed. Unknown takes precedence over False. At least one cluster is required.
+/// placement as a whole, unless a version that all should get has failed. Unknown takes precedence over False. At
+/// least one cluster is required.
 pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup<'a> {
     let common = common(clusters);
     if common.is_none() && !share_a_failed_version(clusters) {

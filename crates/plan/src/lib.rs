@@ -8,6 +8,7 @@ pub mod content;
 pub mod demand;
 pub mod identifier;
 pub mod lists;
+mod omission;
 pub mod overrides;
 pub mod owner;
 pub mod packing;

@@ -12,8 +12,8 @@ use windlass_api::raw::stored_size;
 use windlass_api::text::{count, cut, cut_counted, fit_middle};
 use windlass_render::manifest::ManifestId;
 
-use crate::binding_status::incomplete::{self, DIFF_INCOMPLETE, Omission};
 use crate::identifier::identifier_of;
+use crate::omission::{self, DIFF_INCOMPLETE, Omission};
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
 pub const BUDGET: usize = 256 * 1024;
@@ -179,7 +179,7 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
         );
         last.message = and(&last.message, &more);
     }
-    incomplete::mark(&mut status, Omission::StatusRejected);
+    omission::mark(&mut status, Omission::StatusRejected);
     Some(status)
 }
 

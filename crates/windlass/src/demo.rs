@@ -150,7 +150,7 @@ async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
         "Roll out an image that {} can't pull",
         text::count(broken, "cluster")
     );
-    let summary = steps.blocked(&title, 2).await?;
+    let summary = steps.blocked(&title, 2, broken).await?;
     print_line(&format!("\n{summary}"));
     Ok(())
 }

@@ -166,7 +166,8 @@ fn a_failure_is_seen_and_vanishes(metrics: &Metrics) {
     );
     let late = status(fleet, &["--watch", "--timeout", "1"]).unwrap_err();
     assert!(
-        late.contains("not complete within 1 s") && late.contains("member-2: Applied=False"),
+        late.contains("not complete within 1 s")
+            && late.contains("Blocked on member-2: Namespace shop already"),
         "{late}"
     );
 

@@ -95,10 +95,13 @@ impl<'a> Report<'a> {
             .find(|(_, found)| found.is_none_or(|found| status(found) != Status::True));
         let unmet = open.and_then(|(stage, found)| Some((stage, found?)));
         let unmet = unmet.filter(|(_, found)| status(found) == Status::False);
-        if let Some((stage, found)) = unmet
-            && let Some((cause, text)) = self.problem(stage, found)
-        {
-            let is_final = is_latest && is_timeout(found);
+        let problem = match (open, unmet) {
+            // A Job counts as available even if its Pods can't run.
+            (None, _) => self.cause(),
+            (_, unmet) => unmet.and_then(|(stage, found)| self.problem(stage, found)),
+        };
+        if let Some((cause, text)) = problem {
+            let is_final = is_latest && unmet.is_some_and(|(_, found)| is_timeout(found));
             return Progress::Failing {
                 cause,
                 text,
@@ -115,9 +118,8 @@ impl<'a> Report<'a> {
 
     /// Why a condition is False; none if it only needs time.
     fn problem(self, stage: Stage, condition: &Condition) -> Option<(Cause, String)> {
-        if let Some(workload) = self.workload().filter(|_| stage == Stage::Available) {
-            let cause = Cause::parse(&workload.reason).unwrap_or(Cause::ObjectFailed);
-            return Some((cause, workload.message.clone()));
+        if let Some(found) = self.cause().filter(|_| stage == Stage::Available) {
+            return Some(found);
         }
         let failed = self.objects(stage).find(|object| !needs_time(object));
         if failed.is_none() && !is_failure(stage, condition) {
@@ -133,6 +135,12 @@ impl<'a> Report<'a> {
         };
         let text = failed.map_or_else(|| self.detail(stage, condition), describe);
         Some((cause, text))
+    }
+
+    fn cause(self) -> Option<(Cause, String)> {
+        let workload = self.workload()?;
+        let cause = Cause::parse(&workload.reason).unwrap_or(Cause::ObjectFailed);
+        Some((cause, workload.message.clone()))
     }
 
     /// The condition that says why a workload is not available.
@@ -164,8 +172,12 @@ fn needs_time(object: &FailedResourcePlacement) -> bool {
 
 fn describe(object: &FailedResourcePlacement) -> String {
     let (id, message) = (&object.identifier, &object.condition.message);
-    match id.namespace.as_deref() {
-        None | Some("") => format!("{} {}: {message}", id.kind, id.name),
-        Some(namespace) => format!("{} {namespace}/{}: {message}", id.kind, id.name),
+    let name = match id.namespace.as_deref() {
+        None | Some("") => format!("{} {}", id.kind, id.name),
+        Some(namespace) => format!("{} {namespace}/{}", id.kind, id.name),
+    };
+    match message.starts_with(&format!("{name} ")) {
+        true => message.clone(),
+        false => format!("{name}: {message}"),
     }
 }

@@ -164,6 +164,11 @@ fn binding_status_decides_the_progress_of_its_cluster() {
         ("Available=True/R", "", Progress::Updated),
         ("Applied=True/R", "", updating("")),
         (
+            "Available=True/R WorkloadFailing=True/ImagePull",
+            "",
+            failing(Cause::ImagePull, "about WorkloadFailing"),
+        ),
+        (
             "Applied=False/ApplyInProgress",
             "",
             updating("about Applied"),

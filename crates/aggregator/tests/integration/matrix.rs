@@ -520,7 +520,7 @@ fn held_back_on_the_latest_snapshot() {
         "held",
         &world,
         "idx=0 res=r0 | Sch=T RS=F/RolloutNotStartedYet",
-        &["a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T"],
+        &["a idx=0 | Sch=T RS=T ChangePending=T OV=T WS=T AP=T AV=T"],
     );
     assert_eq!(result.clusters.changing, 1);
     let entries = result.status.placement_statuses.unwrap();
@@ -531,19 +531,8 @@ fn held_back_on_the_latest_snapshot() {
             .ends_with(windlass_api::conditions::AWAITS_CHANGE),
         "{started:?}"
     );
-    for (reason, message, expected) in [
-        (&*started.reason, "other words", true),
-        ("RolloutStarted", &started.message, true),
-        ("RolloutStarted", "other words", false),
-    ] {
-        let mut stored = started.clone();
-        (stored.reason, stored.message) = (reason.to_owned(), message.to_owned());
-        assert_eq!(
-            windlass_aggregator::is_change_pending(&stored),
-            expected,
-            "{stored:?}"
-        );
-    }
+    assert_ne!(started.reason, "ChangePending");
+    assert!(windlass_aggregator::is_change_pending(&entries[0]));
 }
 
 /// Without a snapshot, nothing is known about the latest one.

@@ -1,4 +1,5 @@
 //! Generates `docs/fields` from the CRDs.
+#![allow(clippy::unwrap_used, reason = "a test that can't continue fails")]
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -2,15 +2,13 @@
 
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::{Stage, Status};
 use windlass_render::differences::ObjectDiff;
-use windlass_status::conditions::{find, is_true};
+use windlass_status::conditions::is_true;
 
 use super::report::Report;
+use crate::omission::{DIFF_INCOMPLETE, Omission, diff_reported, mark};
 use crate::works::meta::WorkMeta;
 
-/// Condition of a binding whose DiffReported is True although differences may be missing from `diffedPlacements`.
-pub(crate) const DIFF_INCOMPLETE: &str = "DiffIncomplete";
 /// Condition of a Work whose agent has dropped details from its status.
 const STATUS_TRIMMED: &str = "StatusTrimmed";
 /// Earlier hubs mentioned an omission only in the message of DiffReported. Never change these words.
@@ -19,33 +17,6 @@ const LEGACY_OMISSIONS: [&str; 3] = [
     "the lists of objects are omitted because",
     "the result is an estimate for",
 ];
-
-/// Why differences may be missing.
-#[derive(Clone, Copy)]
-pub(crate) enum Omission {
-    SizeLimit,
-    StatusRejected,
-    Estimated,
-}
-
-impl Omission {
-    const fn words(self) -> (&'static str, &'static str) {
-        match self {
-            Self::SizeLimit => (
-                "SizeLimit",
-                "Some differences are omitted to limit the size of the status",
-            ),
-            Self::StatusRejected => (
-                "StatusRejected",
-                "The differences are omitted because the API server rejected the status with them",
-            ),
-            Self::Estimated => (
-                "Estimated",
-                "The cluster rejected a dry run, so some differences may be missing",
-            ),
-        }
-    }
-}
 
 /// Whether nothing differs on the cluster, except what the status lists.
 #[must_use]
@@ -61,28 +32,6 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
     diff_reported(status).is_some_and(|reported| !has_legacy_omission(reported))
         && !is_true(conditions, DIFF_INCOMPLETE)
         && !has_leftovers
-}
-
-fn diff_reported(status: &BindingStatus) -> Option<&Condition> {
-    let found = find(status.conditions.as_deref()?, Stage::DiffReported.as_str());
-    found.filter(|reported| reported.status == Status::True.as_str())
-}
-
-/// Adds the condition if DiffReported is True. It has the same time, so that an unchanged status needs no write.
-pub(crate) fn mark(status: &mut BindingStatus, why: Omission) {
-    let Some(reported) = diff_reported(status) else {
-        return;
-    };
-    let (reason, message) = why.words();
-    let incomplete = Condition {
-        type_: DIFF_INCOMPLETE.to_owned(),
-        reason: reason.to_owned(),
-        message: message.to_owned(),
-        ..reported.clone()
-    };
-    let conditions = status.conditions.get_or_insert_default();
-    conditions.retain(|condition| condition.type_ != DIFF_INCOMPLETE);
-    conditions.push(incomplete);
 }
 
 impl Report<'_> {

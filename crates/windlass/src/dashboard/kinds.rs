@@ -3,8 +3,8 @@
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
-use windlass_aggregator::is_change_pending;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta, UpdateRun};
 use windlass_api::{Condition, ObjectKey, labels};
@@ -15,13 +15,15 @@ use super::feed::Watched;
 /// Pages show the message of a cluster's condition only if it is the last one or is not True. With thousands of
 /// clusters, the other messages would take most of the memory.
 fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
-    let earlier = conditions
-        .iter_mut()
-        .flat_map(|list| list.iter_mut().rev().skip(1));
-    // The message about changed overrides stays, because it makes a cluster Behind.
-    let is_unused =
-        |condition: &&mut Condition| condition.status == "True" && !is_change_pending(condition);
-    for condition in earlier.filter(is_unused) {
+    let is_stage = |condition: &&mut Condition| {
+        condition.type_ == SCHEDULED || Stage::parse(&condition.type_).is_some()
+    };
+    let stages = conditions.iter_mut().flatten().filter(is_stage);
+    for condition in stages
+        .rev()
+        .skip(1)
+        .filter(|earlier| earlier.status == "True")
+    {
         condition.message = String::new();
     }
 }

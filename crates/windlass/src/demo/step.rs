@@ -9,6 +9,7 @@ use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{Cache, CacheOptions, clock};
@@ -82,20 +83,25 @@ impl Steps {
 
     /// Waits until a version is available everywhere.
     pub async fn ready(&self, title: &str, index: u64) -> Result<(), Failure> {
-        let is_over = |found: &Readiness| found.state == State::Ready;
+        let is_over = |found: &Readiness, _: &Placement| found.state == State::Ready;
         self.show(title, || self.rollout(index, is_over)).await
     }
 
-    /// Waits until a version is blocked. Returns the summary.
-    pub async fn blocked(&self, title: &str, index: u64) -> Result<String, Failure> {
-        self.show(title, || self.rollout(index, Readiness::is_blocked))
-            .await?;
+    /// Waits until so many clusters report why a version fails, and the rollout has stopped. Returns the summary.
+    pub async fn blocked(&self, title: &str, index: u64, broken: usize) -> Result<String, Failure> {
+        let is_over = |found: &Readiness, placement: &Placement| {
+            let entries = selected(placement).into_iter();
+            let conditions = entries.flat_map(|entry| entry.conditions.iter().flatten());
+            found.is_blocked()
+                && conditions.filter(|c| c.type_ == WORKLOAD_FAILING).count() == broken
+        };
+        self.show(title, || self.rollout(index, is_over)).await?;
         let placement = self.placement.get(&ObjectKey::cluster(PLACEMENT));
         let found = placement.and_then(|placement| Readiness::reported(&placement));
         Ok(found.map(|found| line(&found.message)).unwrap_or_default())
     }
 
-    fn rollout(&self, index: u64, is_over: impl Fn(&Readiness) -> bool) -> Progress {
+    fn rollout(&self, index: u64, is_over: impl Fn(&Readiness, &Placement) -> bool) -> Progress {
         let index = Some(index.to_string());
         let is_current = |placement: &Arc<Placement>| {
             let mut status = placement.status.iter();
@@ -117,7 +123,7 @@ impl Steps {
             Some(found) if found.state == State::Ready => self.clusters,
             _ => updated.filter(|shown| shown.status == "True").count(),
         };
-        let is_over = found.is_some_and(|found| is_over(&found));
+        let is_over = found.is_some_and(|found| is_over(&found, &placement));
         Progress { done, is_over }
     }
 

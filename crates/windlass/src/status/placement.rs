@@ -8,6 +8,7 @@ use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State, is_summary};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
@@ -208,6 +209,11 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     }
     let shows_message = |shown: &&Condition| {
         shown.status != "True"
+            || find(
+                entry.conditions.as_deref().unwrap_or_default(),
+                WORKLOAD_FAILING,
+            )
+            .is_some()
             || shown.type_ == Stage::DiffReported.as_str()
             || shown.message.contains(SCALED_TO_ZERO)
     };
@@ -446,8 +452,8 @@ pub(super) mod tests {
         let list = [rolling(), placement("new", &json!({}))];
         let expected = "\
 PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
-web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
 new         -       0/0         Pending                -                      -
+web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
 ";
         assert_eq!(of_placements(&list, Output::Table, now()), expected);
         assert_eq!(

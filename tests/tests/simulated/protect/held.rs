@@ -111,7 +111,7 @@ fn what_a_flag_excludes_stays_until_somebody_confirms(fleet: &mut Fleet) {
     until_held(fleet, name, &["Namespace flags", "ConfigMap flags/c"]);
     let few = "--allowed-propagating-apis=v1/Namespace,ConfigMap;apps/v1/Deployment";
     restart(fleet, &[few]);
-    let parts = ["Secret flags/s, PersistentVolumeClaim flags/data ("];
+    let parts = ["PersistentVolumeClaim flags/data, Secret flags/s ("];
     until_held(fleet, name, &parts);
     assert_eq!(owned(fleet, "crs", name, ".metadata.name"), snapshots);
     fleet.apply("hub", &app(name, "2"));

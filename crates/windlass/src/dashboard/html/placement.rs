@@ -1,6 +1,7 @@
 //! One placement, and its tabs.
 
 use maud::{Markup, html};
+use windlass_aggregator::is_change_pending;
 use windlass_api::conditions::Stage;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
@@ -11,7 +12,7 @@ use super::parts::{
     brief, cluster_link, filter, long, more, or_dash, same_namespace, state_bar, table, time,
     version, version_bar,
 };
-use crate::dashboard::model::placement::{OnCluster, Overview, State, awaits_change, mark};
+use crate::dashboard::model::placement::{OnCluster, Overview, State, mark};
 use crate::dashboard::model::scheduling::Scheduling;
 use crate::dashboard::model::versions::Version;
 use crate::dashboard::model::{Badge, Tone, events, object, run};
@@ -122,7 +123,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
     ];
     html! {
         @if let Some(message) = on.silence.or(open) { div { (brief(message)) } }
-        @if awaits_change(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
+        @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
             @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }

@@ -215,11 +215,6 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
-/// Whether a cluster waits for a change that keeps the version.
-pub fn awaits_change(entry: &Entry) -> bool {
-    condition(entry, Stage::RolloutStarted).is_some_and(is_change_pending)
-}
-
 fn number(index: Option<&str>) -> Option<u64> {
     index?.parse().ok()
 }
@@ -248,7 +243,7 @@ impl Placed {
             .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
         // A status about an earlier spec does not count, unless the hub says that all is done.
         // Nor does any status while overrides roll out, because a binding does not say whether it still waits for them.
-        let may_wait = listed(&placement).iter().any(awaits_change);
+        let may_wait = listed(&placement).iter().any(is_change_pending);
         let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
         let restored = restored
             .map(|binding| entry_of(&name, binding, has_status(binding)))
@@ -418,7 +413,7 @@ fn on_cluster<'a>(
         None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
         None => State::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
-            match awaits_change(entry) {
+            match is_change_pending(entry) {
                 true => State::Behind,
                 false => available(version, target),
             }

@@ -199,11 +199,7 @@ fn clusters_that_the_status_omits_are_counted_too() {
 
 #[test]
 fn a_cluster_with_earlier_overrides_is_behind() {
-    let mut held = entry("a", "2", "RolloutStarted Available");
-    held["conditions"][0]["message"] = json!(format!(
-        "Rolling out{}",
-        windlass_api::conditions::AWAITS_CHANGE
-    ));
+    let held = entry("a", "2", "RolloutStarted ChangePending Available");
     let entries = [held, entry("b", "2", "RolloutStarted Available")];
     let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
     let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];

@@ -1,0 +1,59 @@
+//! The condition of a binding that says that its status leaves out differences.
+
+use windlass_api::Condition;
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::{Stage, Status};
+use windlass_status::conditions::find;
+
+/// Condition of a binding whose DiffReported is True although differences may be missing from `diffedPlacements`.
+pub(crate) const DIFF_INCOMPLETE: &str = "DiffIncomplete";
+
+/// Why differences may be missing.
+#[derive(Clone, Copy)]
+pub(crate) enum Omission {
+    SizeLimit,
+    StatusRejected,
+    Estimated,
+}
+
+impl Omission {
+    const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::SizeLimit => (
+                "SizeLimit",
+                "Some differences are omitted to limit the size of the status",
+            ),
+            Self::StatusRejected => (
+                "StatusRejected",
+                "The differences are omitted because the API server rejected the status with them",
+            ),
+            Self::Estimated => (
+                "Estimated",
+                "The cluster rejected a dry run, so some differences may be missing",
+            ),
+        }
+    }
+}
+
+/// The condition DiffReported, if it is True.
+pub(crate) fn diff_reported(status: &BindingStatus) -> Option<&Condition> {
+    let found = find(status.conditions.as_deref()?, Stage::DiffReported.as_str());
+    found.filter(|reported| reported.status == Status::True.as_str())
+}
+
+/// Adds the condition if DiffReported is True. It has the same time, so that an unchanged status needs no write.
+pub(crate) fn mark(status: &mut BindingStatus, why: Omission) {
+    let Some(reported) = diff_reported(status) else {
+        return;
+    };
+    let (reason, message) = why.words();
+    let incomplete = Condition {
+        type_: DIFF_INCOMPLETE.to_owned(),
+        reason: reason.to_owned(),
+        message: message.to_owned(),
+        ..reported.clone()
+    };
+    let conditions = status.conditions.get_or_insert_default();
+    conditions.retain(|condition| condition.type_ != DIFF_INCOMPLETE);
+    conditions.push(incomplete);
+}
