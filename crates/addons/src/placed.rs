@@ -73,6 +73,9 @@ impl Why {
     }
 }
 
+/// The reason of Ready if the render is available on every cluster that answers, and some don't.
+pub const CLUSTER_UNREACHABLE: &str = "ClusterUnreachable";
+
 /// State of the placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Placed {
@@ -84,7 +87,7 @@ pub enum Placed {
     Failing(String),
     /// It can't get there by itself.
     Failed(String),
-    /// There is no placement yet.
+    /// There is no placement yet, or it waits only for unreachable clusters.
     Waits(Why),
     /// It can't be made, or must not be touched: somebody has to fix something.
     Refused(Why),
@@ -243,7 +246,10 @@ fn rendered_message(status: &AddonStatus) -> String {
         .iter()
         .flat_map(|objects| objects.values())
         .sum();
-    let mut message = format!("Version {version} is rendered: {objects} objects.");
+    let mut message = format!(
+        "Version {version} is rendered: {}.",
+        text::count(objects, "object")
+    );
     if status.not_reproducible == Some(true) {
         message.push_str(
             " The chart contains random values or dates, so each render is different. The hub renders it again only \

@@ -16,6 +16,7 @@ use std::fmt::{self, Write};
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
 use windlass_api::collections::StableSort;
+use windlass_api::placement::RolloutStrategyType;
 use windlass_api::text;
 
 pub use self::progress::{Progress, Report};
@@ -41,8 +42,8 @@ pub struct Summary {
     /// The clusters that have the latest version and don't have it available yet.
     updating: Option<Group>,
     unreachable: Option<Group>,
-    /// An unreachable cluster lacks the latest version.
-    misses_version: bool,
+    /// An unreachable cluster takes room that other clusters need.
+    takes_room: bool,
     has_timed_out: bool,
 }
 
@@ -81,11 +82,12 @@ struct Group {
 #[must_use]
 pub fn summarize<'a>(
     mode: Mode,
+    strategy: RolloutStrategyType,
     clusters: impl IntoIterator<Item = (&'a str, Progress)>,
 ) -> Summary {
     let mut counts = Counts::default();
     let (mut failing, mut updating, mut unreachable) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut misses_version, mut has_timed_out) = (false, false);
+    let (mut takes_room, mut has_timed_out) = (false, false);
     for (name, progress) in clusters {
         counts.total += 1;
         match progress {
@@ -100,8 +102,9 @@ pub fn summarize<'a>(
                 has_timed_out |= is_final;
                 failing.push((cause, name, text));
             }
-            Progress::Unreachable { since, is_updated } => {
-                misses_version |= !is_updated;
+            Progress::Unreachable { since, is_awaited } => {
+                // In a rolling update, it counts as unavailable whatever version it has.
+                takes_room |= is_awaited || strategy == RolloutStrategyType::RollingUpdate;
                 unreachable.push((name, since));
             }
         }
@@ -114,7 +117,7 @@ pub fn summarize<'a>(
         failing: by_cause(failing),
         updating: Group::of(None, updating),
         unreachable: silent(&unreachable),
-        misses_version,
+        takes_room,
         has_timed_out,
     }
 }
@@ -227,7 +230,22 @@ impl Summary {
     /// "Blocked on member-2: …."; none if nothing blocks the rollout.
     #[must_use]
     pub fn blocked(&self) -> Option<String> {
-        let groups: Vec<&Group> = self.blockers().collect();
+        Self::sentence(&self.blockers().collect::<Vec<_>>())
+    }
+
+    /// As [`Self::blocked`], for somebody who waits for each of the clusters, so also for those that are unreachable.
+    #[must_use]
+    pub fn blocked_by_any(&self) -> Option<String> {
+        Self::sentence(
+            &self
+                .failing
+                .iter()
+                .chain(&self.unreachable)
+                .collect::<Vec<_>>(),
+        )
+    }
+
+    fn sentence(groups: &[&Group]) -> Option<String> {
         let (shown, rest) = groups.split_at(groups.len().min(SHOWN));
         let bytes = ROOM.checked_div(shown.len())?;
         let mut parts: Vec<String> = shown.iter().map(|group| group.explain(bytes)).collect();
@@ -246,9 +264,9 @@ impl Summary {
         self.failing.iter().chain(unreachable)
     }
 
-    /// An unreachable cluster counts as unavailable, so it also takes room from the clusters that wait.
+    /// An unreachable cluster blocks the rollout only if others wait, and none is moving.
     const fn silence_blocks(&self) -> bool {
-        self.misses_version || self.counts.waiting > 0 && self.counts.updating == 0
+        self.takes_room && self.counts.waiting > 0 && self.counts.updating == 0
     }
 
     fn write_counts(&self, out: &mut impl Write) -> fmt::Result {

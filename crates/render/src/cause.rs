@@ -121,10 +121,17 @@ pub fn diagnose(
             .filter(|_| workload.state == State::Failed)
             .cloned()
     };
-    let failed = || workload.failure.as_deref().map(Finding::failed);
+    let denied = evidence.denied(workload);
+    let failed = || {
+        let why = workload.failure.as_deref()?;
+        Some(match denied {
+            None => Finding::failed(why),
+            Some(source) => Finding::failed(&format!("{why}; {}", source.missing_right())),
+        })
+    };
     match found.or_else(last).or_else(failed) {
         Some(finding) => Some(Diagnosis::Found(finding)),
-        None => evidence.denied(workload).map(Diagnosis::Denied),
+        None => denied.map(Diagnosis::Denied),
     }
 }
 
@@ -147,7 +154,7 @@ fn rejection(workload: &Workload, context: &Context<'_>) -> Option<Finding> {
     let events = context.evidence.events_of(&workload.uid).iter();
     let event = events
         .filter(|event| workload.lacks_pods && event.reason == "FailedCreate")
-        .filter(|event| event.last_seen() >= context.newest)
+        .filter(|event| event.last_seen() >= context.evidence.last_created(workload))
         .max_by_key(|event| event.last_seen());
     let message = event.map(|event| event.message.as_str());
     let why = wording::rejection(workload.rejection.as_deref().or(message)?);

@@ -86,7 +86,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let folder = folder(args.dir)?;
     let shown = async {
         print_line(&format!(
-            "A hub and {} clusters run in this process. The clusters are simulated; the hub is the real one.\n",
+            "A hub and {} clusters run in this process. The clusters are simulated; the hub is the real one.",
             args.clusters
         ));
         allow_many_connections();
@@ -96,15 +96,20 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
         let played = async {
             let client = cli::client(Files::from(&scene.kubeconfig("hub")).read()?).await?;
+            let (url, served) = dashboard::serve(client.clone(), filter).await?;
+            let served = clock::spawn("dashboard", served);
+            print_line(&format!(
+                "You can follow the steps in the dashboard: {url}\n"
+            ));
             show(&scene, &client).await?;
-            let (url, served) = dashboard::serve(client, filter).await?;
-            suggest_commands(&scene);
-            print_line(&format!("\nThe dashboard is at {url}"));
             if args.once {
                 return Ok(());
             }
-            print_line("Press Ctrl-C to stop the demo.");
-            match served.await {}
+            suggest_commands(&scene);
+            print_line(&format!(
+                "\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
+            ));
+            match served.await? {}
         };
         tokio::select! {
             biased;

@@ -125,6 +125,8 @@ impl At {
         let mut flags = String::new();
         if !self.namespace.is_empty() {
             flags += &format!(" -n {}", self.namespace);
+        } else if std::env::var_os("WINDLASS_NAMESPACE").is_some_and(|name| !name.is_empty()) {
+            flags += " --namespace=";
         }
         flags + same_hub::flags()
     }

@@ -25,6 +25,7 @@ pub(crate) fn tests() -> Vec<Group> {
         index::a_status_of_an_earlier_release_is_corrected,
         index::a_silent_agent_keeps_its_index,
         rollback::clusters_get_back_the_overrides_that_they_ran,
+        rollback::a_tenants_rollback_keeps_the_administrators_override,
         rollback::each_rollback_goes_further_back,
         rollback::a_changed_label_goes_back,
         rollback::a_lost_override_is_reported_before_anything_changes,

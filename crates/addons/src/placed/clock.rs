@@ -13,6 +13,7 @@ use windlass_status::clock::{Stored, deadline, is_over};
 use windlass_status::conditions::{find, is_true};
 use windlass_status::{Digest, NewCondition, duration};
 
+use super::CLUSTER_UNREACHABLE;
 use crate::evaluate::{READY, RECONCILING, STALLED};
 
 /// What an Addon's clock goes by.
@@ -52,12 +53,15 @@ pub fn apply_timeout(
     terms: Terms,
     now: Timestamp,
 ) -> Option<Timestamp> {
-    let is_ready = is_true(status.conditions.as_deref().unwrap_or_default(), READY);
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    // As for placements, the time during which a cluster is away does not count.
+    let is_done = is_true(conditions, READY)
+        || find(conditions, READY).is_some_and(|ready| ready.reason == CLUSTER_UNREACHABLE);
     let stored = Stored {
         since: status.processing_since.as_ref().map(|since| since.0),
         digest: status.processing_digest.as_deref(),
     };
-    let since = (!is_ready).then(|| stored.since(terms.digest, now));
+    let since = (!is_done).then(|| stored.since(terms.digest, now));
     status.processing_since = since.map(Time);
     status.processing_digest = Some(terms.digest.to_string());
     let ends = deadline(since?, terms.timeout)?;

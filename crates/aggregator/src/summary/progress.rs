@@ -46,8 +46,8 @@ pub enum Progress {
     Unreachable {
         /// When the hub noticed it.
         since: Timestamp,
-        /// Whether the cluster was updated according to its last report.
-        is_updated: bool,
+        /// It was given the latest version, and has not reported that it runs it.
+        is_awaited: bool,
     },
 }
 
@@ -74,7 +74,7 @@ impl<'a> Report<'a> {
             None => reported,
             Some(since) => Progress::Unreachable {
                 since,
-                is_updated: reported == Progress::Updated,
+                is_awaited: is_latest && reported != Progress::Updated,
             },
         }
     }

@@ -14,20 +14,51 @@ fn failing(cause: Cause, text: &str) -> Progress {
     }
 }
 
-fn away(minute: i64, is_updated: bool) -> Progress {
+fn away(minute: i64, is_awaited: bool) -> Progress {
     let since = Timestamp::from_second(1_767_225_600 + 60 * minute).unwrap();
-    Progress::Unreachable { since, is_updated }
+    Progress::Unreachable { since, is_awaited }
 }
 
 /// Numbers the clusters from member-1, and checks that their order does not matter.
-fn summary(states: &[(usize, Progress)]) -> Summary {
+fn summary_under(strategy: RolloutStrategyType, states: &[(usize, Progress)]) -> Summary {
     let states = states.iter();
     let states = states.flat_map(|(number, state)| vec![state.clone(); *number]);
     let names: Vec<String> = (1..=5000).map(|n| format!("member-{n}")).collect();
     let clusters: Vec<_> = names.iter().map(String::as_str).zip(states).collect();
-    let reversed = summarize(Mode::Apply, clusters.iter().rev().cloned());
-    assert_eq!(summarize(Mode::Apply, clusters), reversed);
+    let reversed = summarize(Mode::Apply, strategy, clusters.iter().rev().cloned());
+    assert_eq!(summarize(Mode::Apply, strategy, clusters), reversed);
     reversed
+}
+
+fn summary(states: &[(usize, Progress)]) -> Summary {
+    summary_under(RolloutStrategyType::RollingUpdate, states)
+}
+
+#[test]
+fn unreachable_cluster_blocks_only_if_others_wait_for_it() {
+    use RolloutStrategyType::{External, RollingUpdate};
+    for (strategy, is_awaited, updating, waiting, blocks) in [
+        (RollingUpdate, false, 0, 5, true),
+        (RollingUpdate, true, 0, 5, true),
+        (RollingUpdate, true, 2, 5, false),
+        (RollingUpdate, true, 0, 0, false),
+        (External, false, 0, 5, false),
+        (External, true, 0, 5, true),
+    ] {
+        let states = [
+            (1, away(0, is_awaited)),
+            (updating, Progress::Updating(String::new())),
+            (waiting, Progress::Waiting),
+        ];
+        let summary = summary_under(strategy, &states);
+        assert_eq!(
+            summary.blocked().is_some(),
+            blocks,
+            "{strategy:?} {states:?}"
+        );
+        assert!(summary.blocked_by_any().is_some());
+        assert!(summary.to_string().contains("unreachable since"));
+    }
 }
 
 #[test]
@@ -63,16 +94,16 @@ fn summary_names_what_blocks_and_counts_the_rest() {
             "In progress on member-1 and member-2. 0 of 2 clusters updated, 2 in progress.".into(),
         ),
         (
-            vec![(1, away(0, true))],
+            vec![(1, away(0, false))],
             "member-1 has been unreachable since 2026-01-01T00:00:00Z. 0 of 1 cluster updated, 1 unreachable.".into(),
         ),
         (
-            vec![(1, Updated), (2, away(5, true)), (2, away(1, true))],
+            vec![(1, Updated), (2, away(5, false)), (2, away(1, false))],
             "4 clusters have been unreachable since 2026-01-01T00:01:00Z or later. 1 of 5 clusters updated, 4 unreachable."
                 .into(),
         ),
         (
-            vec![(1, away(0, false)), (2, Waiting)],
+            vec![(1, away(0, true)), (2, Waiting)],
             "Blocked on member-1: unreachable since 2026-01-01T00:00:00Z. 0 of 3 clusters updated, 2 waiting, 1 unreachable."
                 .into(),
         ),
@@ -90,7 +121,7 @@ fn many_different_problems_are_grouped_by_cause() {
     for cause in [Cause::CrashLoop, Cause::OutOfMemory, Cause::ProbeFailed] {
         states.push((1, failing(cause, "x")));
     }
-    states.push((1, away(0, false)));
+    states.extend([(1, away(0, true)), (1, Progress::Waiting)]);
     let summary = summary(&states);
     assert_eq!(
         summary.blocked().unwrap(),
@@ -216,8 +247,8 @@ fn binding_status_decides_the_progress_of_its_cluster() {
         assert_eq!(report.progress(true, None), expected, "{conditions}");
 
         let since = Timestamp::UNIX_EPOCH;
-        let is_updated = expected == Progress::Updated;
-        let silent = Progress::Unreachable { since, is_updated };
+        let is_awaited = expected != Progress::Updated;
+        let silent = Progress::Unreachable { since, is_awaited };
         assert_eq!(report.progress(true, Some(since)), silent, "{conditions}");
 
         let earlier = match expected {

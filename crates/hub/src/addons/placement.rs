@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use serde_json::{Value, json};
-use windlass_addons::placed::{Placed, Why};
+use windlass_addons::placed::{CLUSTER_UNREACHABLE, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, is_summary};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::placed::InlinePlacement;
@@ -248,7 +248,8 @@ fn blocked(placement: &Placement) -> Option<Placed> {
     match Cause::parse(&readiness.reason) {
         Some(Cause::Unreachable) => Some(Placed::Progressing(message)),
         Some(_) => Some(Placed::Failing(message)),
-        None => (readiness.reason == READY_WHERE_REACHABLE).then_some(Placed::Progressing(message)),
+        None => (readiness.reason == READY_WHERE_REACHABLE)
+            .then(|| Placed::Waits(Why::new(CLUSTER_UNREACHABLE, message))),
     }
 }
 

@@ -118,7 +118,7 @@ pub fn is_status_current(state: &HubState) -> bool {
     let status = state.picture.placement.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_index.as_deref());
     let latest = plan::plan(&state.picture).latest.index.to_string();
-    selected(state).next().is_none() || observed == Some(&latest)
+    selected(state).all(|binding| observed == Some(&latest) && lag(binding) == 0)
 }
 
 /// The outline of a change; none if the selected resources are unknown.

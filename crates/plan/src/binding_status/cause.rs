@@ -66,10 +66,7 @@ impl Report<'_> {
                 None
             }
             Some(Diagnosis::Found(it)) => Some(it.text.clone()),
-            Some(Diagnosis::Denied(source)) => Some(format!(
-                "{why}; the hub can't find the cause, because it has no right to list {} on the cluster",
-                source.resource()
-            )),
+            Some(Diagnosis::Denied(source)) => Some(format!("{why}; {}", source.missing_right())),
             Some(Diagnosis::Unchecked) => self.previous_message(object),
             _ => None,
         };

@@ -2,6 +2,8 @@
 //!
 //! A rollback names a run in [`OVERRIDES_BEFORE`], and the hub looks up the overrides here. It can't name override
 //! snapshots itself. So whoever may create runs can only bring back what a cluster has run for the same placement.
+//! For a ResourcePlacement, only ResourceOverrides count. Otherwise a tenant could undo an administrator's
+//! ClusterResourceOverride, or the labels by which it selects clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +12,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
-use windlass_api::scoped::{Binding, Placement, UpdateRun};
+use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey, labels, names};
 use windlass_status::conditions::{find, is_true};
 
@@ -40,6 +42,14 @@ impl Ran {
     #[must_use]
     pub fn snapshots(&self) -> Vec<ObjectKey> {
         self.lists.keys()
+    }
+
+    /// The part that a placement of this scope may bring back.
+    fn within(mut self, scope: Scope) -> Self {
+        if scope == Scope::Namespaced {
+            (self.lists.cluster, self.labels) = (None, None);
+        }
+        self
     }
 
     fn is_same_version(&self, other: &Self) -> bool {
@@ -77,6 +87,7 @@ impl Timeline {
 /// See the module.
 pub struct History<'a> {
     placement: String,
+    scope: Scope,
     /// In the order in which they started; those that have not started come last.
     runs: Vec<&'a UpdateRun>,
     clusters: BTreeMap<&'a str, Timeline>,
@@ -108,6 +119,7 @@ impl<'a> History<'a> {
             .collect_map();
         let mut history = Self {
             placement: key.name,
+            scope: Scope::of(placement),
             runs,
             clusters: BTreeMap::new(),
             now: BTreeMap::new(),
@@ -125,7 +137,8 @@ impl<'a> History<'a> {
                 lists: Lists::of(&binding.spec),
                 labels: pinned::record_of(binding).map(|record| record.labels),
                 until: history.runs.len(),
-            };
+            }
+            .within(history.scope);
             history
                 .clusters
                 .entry(cluster)
@@ -171,11 +184,12 @@ impl<'a> History<'a> {
                 },
                 labels: recorded.remove(name),
                 until: position + 1,
-            };
+            }
+            .within(self.scope);
             self.started.insert(index);
             let timeline = self.clusters.entry(name).or_default();
             if let Some(previous) = previous {
-                timeline.found(previous);
+                timeline.found(previous.within(self.scope));
             }
             if has(cluster, RunCondition::Succeeded) && !has_rolled_back(run) {
                 timeline.good.push(given.clone());
@@ -309,7 +323,11 @@ pub fn overrides_for(
     {
         let cluster = binding.spec.target_cluster.as_str();
         if let Some(ran) = earlier.get(cluster) {
-            overrides.restore(cluster, (ran.lists.clone(), ran.labels.clone()), find);
+            let mut lists = ran.lists.clone();
+            if history.scope == Scope::Namespaced {
+                lists.cluster = overrides.lists(&binding.spec).cluster;
+            }
+            overrides.restore(cluster, (lists, ran.labels.clone()), find);
         }
     }
     overrides

@@ -7,7 +7,7 @@
 //! | the API server rejects the snapshot | Stalled | SnapshotRejected |
 //! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
 //! | a cluster has timed out on the latest version | Stalled | Timeout |
-//! | a cluster blocks the rollout, and a reachable one is not updated | Reconciling | the commonest cause |
+//! | a cluster blocks the rollout | Reconciling | the commonest cause |
 //! | too few clusters are selected | Reconciling | that of Scheduled |
 //! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
 //! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
@@ -90,7 +90,9 @@ fn decide(
     if is_over && let Some(pending) = pending(picture) {
         return pending;
     }
-    let has_silence = counts.unreachable > 0 && picture.writes == Writes::Expected;
+    // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
+    let is_counted = picture.writes == Writes::Expected || reported.state == State::Ready;
+    let has_silence = counts.unreachable > 0 && is_counted;
     let mut message = summary.to_string();
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
@@ -100,10 +102,7 @@ fn decide(
     if let Some(pause) = &pause {
         message = format!("{message} {pause}.");
     }
-    // An unreachable cluster is not what keeps the others waiting if they are done, or wait for a run.
-    let blocks = |cause: &Cause| *cause != Cause::Unreachable || !is_done && pause.is_none();
-    let cause = summary.blocking().next().filter(blocks);
-    let reason = match (cause, unfulfilled) {
+    let reason = match (summary.blocking().next(), unfulfilled) {
         _ if summary.has_timed_out() => {
             return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
         }

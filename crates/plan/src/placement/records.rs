@@ -115,7 +115,12 @@ fn previous_version(binding: &Binding) -> Option<ClusterVersion> {
 fn still_runs_previous(binding: &Binding) -> bool {
     let status = binding.status.as_ref();
     let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
-    refused::why(binding).is_some()
+    // If only overrides have changed, the name proves nothing. Then only a version that can't be built counts.
+    let has_failed = match runs == Some(&binding.spec.resource_snapshot_name) {
+        true => refused::is_refused(binding),
+        false => refused::why(binding).is_some(),
+    };
+    has_failed
         && previous_version(binding)
             .is_some_and(|previous| previous.resource_snapshot_name.as_ref() == runs)
 }

@@ -11,6 +11,7 @@ use windlass_api::conditions::RunCondition;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::conditions::{find, is_true};
+use windlass_status::defaults::rollout_type;
 
 use super::bindings::{Digests, behind};
 use super::picture::Picture;
@@ -59,8 +60,7 @@ pub(super) fn blocked_in(
         .collect();
     let bindings =
         selected(picture).filter(|binding| names.contains(&*binding.spec.target_cluster));
-    // The run waits for each of them, so none counts as updated, not even by its last report.
-    of_bindings(picture, latest, bindings, &names).blocked()
+    of_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
 }
 
 fn is_in_progress(cluster: &ClusterStatus) -> bool {
@@ -97,5 +97,5 @@ fn of_bindings<'a>(
     let apply = picture
         .strategy()
         .and_then(|all| all.apply_strategy.as_ref());
-    summarize(Mode::of(apply), clusters)
+    summarize(Mode::of(apply), rollout_type(picture.strategy()), clusters)
 }

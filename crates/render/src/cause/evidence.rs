@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -35,6 +36,15 @@ impl Source {
             Self::Claims => "persistentvolumeclaims",
             Self::Events => "events",
         }
+    }
+
+    /// What a status says if the hub may not list it.
+    #[must_use]
+    pub fn missing_right(self) -> String {
+        format!(
+            "the hub can't find the cause, because it has no right to list {} on the cluster",
+            self.resource()
+        )
     }
 }
 
@@ -166,6 +176,12 @@ impl Evidence {
         pods.filter(|pod| pod.metadata.deletion_timestamp.is_none())
             .filter(|pod| hash.is_none_or(|hash| pod.metadata.labels.revision == *hash))
             .collect()
+    }
+
+    /// When the workload's controller last created a Pod, of any template.
+    pub(super) fn last_created(&self, workload: &Workload) -> Option<Timestamp> {
+        let pods = self.pods.get(&workload.uid).into_iter().flatten();
+        pods.filter_map(|pod| pod.metadata.creation_timestamp).max()
     }
 
     pub(super) fn events_of(&self, uid: &str) -> &[Event] {

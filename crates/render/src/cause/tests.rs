@@ -227,6 +227,32 @@ fn a_missing_right_is_reported_unless_the_cause_is_known() {
 }
 
 #[test]
+fn a_failed_workload_still_names_the_missing_right() {
+    let mut case = Case::of("Job", &[]);
+    let failed = json!({"status": {"conditions": [{"type": "Failed", "status": "True"}]}});
+    (case.workload, case.denied) = (workload("Job", &failed), Some(Source::Pods));
+    let told = case.told();
+    assert!(
+        told.starts_with("ObjectFailed") && told.contains("no right to list pods"),
+        "{told}"
+    );
+}
+
+#[test]
+fn a_rejection_is_over_once_a_pod_of_any_template_was_created() {
+    for (seconds_ago, is_rejected) in [(200, false), (5, true)] {
+        let mut case = Case::of("DaemonSet", &[owned("pod", "workload", "old")]);
+        let rejected = event("workload", "FailedCreate", "exceeded quota: q");
+        case.events = vec![with(rejected, &json!({"lastTimestamp": ago(seconds_ago)}))];
+        assert_eq!(
+            case.told().starts_with("PodRejected"),
+            is_rejected,
+            "{seconds_ago}"
+        );
+    }
+}
+
+#[test]
 fn a_job_is_checked_only_while_pods_are_missing_or_not_ready() {
     let ended =
         |type_: &str| json!({"status": {"conditions": [{"type": type_, "status": "True"}]}});

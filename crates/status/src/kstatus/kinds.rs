@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use serde_json::Value;
+use windlass_api::text::{count, count_are};
 
 use super::field::{Conditions, Malformed, integer, nested_list, text};
 use super::{Reason, Verdict, created, key};
@@ -179,7 +180,9 @@ fn deployment(object: &Value, conditions: &Conditions<'_>) -> Verdict {
             (!reports_available)
                 .then(|| Verdict::in_progress(Reason::DeploymentNotAvailable, message))
         })
-        .unwrap_or_else(|| Verdict::current(format!("it is available, with {have} replicas")))
+        .unwrap_or_else(|| {
+            Verdict::current(format!("it is available, with {}", count(have, "replica")))
+        })
 }
 
 fn replica_set(object: &Value, conditions: &Conditions<'_>) -> Verdict {
@@ -208,7 +211,9 @@ fn replica_set(object: &Value, conditions: &Conditions<'_>) -> Verdict {
     })
     .or_else(|| short(Reason::LessReady, "replicas are ready", ready, want))
     .or_else(|| extra(have, want))
-    .unwrap_or_else(|| Verdict::current(format!("it is available, with {have} replicas")))
+    .unwrap_or_else(|| {
+        Verdict::current(format!("it is available, with {}", count(have, "replica")))
+    })
 }
 
 /// The result is never Failed. A StatefulSet whose pods are updated manually is Current. With a partition, the
@@ -242,7 +247,7 @@ fn stateful_set(object: &Value) -> Verdict {
             let message = "its update is still in progress";
             (!settled).then(|| Verdict::in_progress(Reason::RevisionMismatch, message))
         })
-        .unwrap_or_else(|| Verdict::current(format!("all {have} replicas are up to date")))
+        .unwrap_or_else(|| Verdict::current(format!("{} up to date", count_are(have, "replica"))))
 }
 
 /// All pods must be updated, even if they are updated manually. A desired number of -1 counts as missing.

@@ -9,7 +9,6 @@ use kube::{Api, Client};
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{Cache, CacheOptions, clock};
@@ -18,7 +17,7 @@ use windlass_status::processing::reachable_since;
 
 use crate::cli::{self, Failure};
 use crate::follow;
-use crate::status::placement::{cluster_summary_condition, selected};
+use crate::status::placement::{cluster_summary_condition, has_failing_workload, selected};
 use crate::table::line;
 
 const PLACEMENT: &str = "web";
@@ -91,9 +90,8 @@ impl Steps {
     pub async fn blocked(&self, title: &str, index: u64, broken: usize) -> Result<String, Failure> {
         let is_over = |found: &Readiness, placement: &Placement| {
             let entries = selected(placement).into_iter();
-            let conditions = entries.flat_map(|entry| entry.conditions.iter().flatten());
             found.is_blocked()
-                && conditions.filter(|c| c.type_ == WORKLOAD_FAILING).count() == broken
+                && entries.filter(|entry| has_failing_workload(entry)).count() == broken
         };
         self.show(title, || self.rollout(index, is_over)).await?;
         let placement = self.placement.get(&ObjectKey::cluster(PLACEMENT));

@@ -209,11 +209,7 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     }
     let shows_message = |shown: &&Condition| {
         shown.status != "True"
-            || find(
-                entry.conditions.as_deref().unwrap_or_default(),
-                WORKLOAD_FAILING,
-            )
-            .is_some()
+            || has_failing_workload(entry)
             || shown.type_ == Stage::DiffReported.as_str()
             || shown.message.contains(SCALED_TO_ZERO)
     };
@@ -245,6 +241,14 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
         .collect();
     row.push(reported.join("; "));
     row
+}
+
+/// Whether the hub has found why a workload does not run on a cluster.
+pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
+    is_true(
+        entry.conditions.as_deref().unwrap_or_default(),
+        WORKLOAD_FAILING,
+    )
 }
 
 /// The condition that summarizes the state of a cluster.

@@ -11,7 +11,9 @@ use windlass_api::text;
 use windlass_api::{Condition, Time};
 
 use super::clock::{Clocks, Ends, Running};
-use super::placement::{cluster_summary_condition, counts, entries, of_placement, unfinished};
+use super::placement::{
+    cluster_summary_condition, counts, entries, has_failing_workload, of_placement, unfinished,
+};
 
 /// A placement.
 #[derive(Serialize)]
@@ -143,10 +145,10 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
     }
 }
 
-/// Whether every cluster answers, and [`is_reported_complete`].
+/// Whether every cluster answers and has no failing workload, and [`is_reported_complete`].
 pub fn is_complete(placement: &Placement) -> bool {
-    let mut entries = entries(placement).iter();
-    is_reported_complete(placement) && entries.all(|entry| mark_of(entry).is_none())
+    let is_well = |entry| mark_of(entry).is_none() && !has_failing_workload(entry);
+    is_reported_complete(placement) && entries(placement).iter().all(is_well)
 }
 
 /// Whether the placement's index is available, or compared, on every cluster according to their last reports. The

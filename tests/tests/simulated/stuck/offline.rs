@@ -86,8 +86,10 @@ pub fn an_unreachable_cluster_is_not_ready_by_its_last_report(fleet: &mut Fleet)
         fleet.get("member-2", "cm new -n shop", "{.kind}"),
         "ConfigMap"
     );
-    eventually("the summary names the cluster", || {
-        ready(fleet, "crp shop", "message").starts_with("Blocked on member-3: unreachable since")
+    eventually("nothing claims that the others are blocked", || {
+        let summary = ready(fleet, "crp shop", "message");
+        summary.starts_with("member-3 has been")
+            && summary.ends_with("2 of 3 clusters updated, 1 unreachable.")
     });
 
     in_kubefleet_form(fleet);

@@ -71,6 +71,30 @@ pub fn clusters_get_back_the_overrides_that_they_ran(fixture: &Fixture) {
     }
 }
 
+pub fn a_tenants_rollback_keeps_the_administrators_override(fixture: &Fixture) {
+    let app = placed(fixture, "hardened", Scope::Namespaced, None);
+    let hardening = "
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourceOverride
+metadata: {name: hardening}
+spec:
+  clusterResourceSelectors: [{group: '', version: v1, kind: Namespace, name: hardened}]
+  policy:
+    overrideRules:
+      - clusterSelector: {clusterSelectorTerms: []}
+        jsonPatchOverrides: [{op: add, path: /data, value: {v: fixed, k: admin}}]
+";
+    fixture.fleet.apply("hub", hardening);
+    app.until("the override has a snapshot", || {
+        let snapshot = "clusterresourceoverridesnapshot hardening-0";
+        !fixture.fleet.get("hub", snapshot, "{.kind}").is_empty()
+    });
+    app.write("v: '1', k: hub");
+    app.roll_out();
+    assert_eq!(app.running(), ["fixed/admin"; 2]);
+    roll_back(&app, &[], "fixed/admin");
+}
+
 pub fn each_rollback_goes_further_back(fixture: &Fixture) {
     let app = placed(fixture, "steps", Scope::Cluster, None);
     app.replace("k", "first");

@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
-use windlass_addons::placed::{Outcome, Placed, Terms, again};
+use windlass_addons::placed::{CLUSTER_UNREACHABLE, Outcome, Placed, Terms, again};
 use windlass_api::addon::{self, AddonStatus};
 use windlass_status::{Digest, conditions};
 
@@ -39,6 +39,9 @@ fn a_life() {
     let under_way = "Ready=False/PlacementProgressing Rendered=True/Rendered Reconciling=True/PlacementProgressing";
     let late = "Ready=False/Timeout Rendered=True/Rendered Stalled=True/Timeout";
     let ready = "Ready=True/Available Rendered=True/Rendered";
+    let away = || Pass(Outcome::Rendered(Placed::Waits(why(CLUSTER_UNREACHABLE))));
+    let silent =
+        "Ready=False/ClusterUnreachable Rendered=True/Rendered Reconciling=True/ClusterUnreachable";
     // when, what happens, since when it runs, what is said
     let rows = [
         ("12:00:00", progressing(), Some("12:00:00"), under_way),
@@ -47,6 +50,7 @@ fn a_life() {
         ("12:11:00", progressing(), Some("12:00:00"), late),
         ("12:12:00", available(), None, ready),
         ("12:20:00", available(), None, ready),
+        ("12:21:00", away(), None, silent),
         ("12:30:00", progressing(), Some("12:30:00"), under_way),
         ("12:35:00", Becomes(b"else"), Some("12:35:00"), under_way),
         ("12:44:59", progressing(), Some("12:35:00"), under_way),

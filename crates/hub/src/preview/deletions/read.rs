@@ -74,11 +74,7 @@ async fn compute<T: Send + 'static>(
 }
 
 fn named(names: &BTreeSet<impl Display>) -> String {
-    let shown: Vec<String> = names.iter().take(NAMED).map(ToString::to_string).collect();
-    match names.len() - shown.len() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    windlass_api::text::some_of(names, NAMED)
 }
 
 /// None if the user may not read it, or if it does not exist.

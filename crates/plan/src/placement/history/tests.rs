@@ -187,3 +187,14 @@ fn only_the_placements_own_runs_count() {
         assert!(fleet.history(&other).before(0, Some("r2")).is_none());
     }
 }
+
+#[test]
+fn a_tenant_cannot_bring_back_or_undo_a_cluster_wide_override() {
+    let mut fleet = Fleet::after(&["r1 0 a:lax-0", "r2 0 a:strict-0"]);
+    for run in &mut fleet.runs {
+        run.metadata.namespace = Some("team".to_owned());
+    }
+    let history = fleet.history(&web().within("team"));
+    assert_eq!(history.override_change(0), None);
+    assert_eq!(overrides(&history, 0, Some("r2")), "a:-");
+}

@@ -9,7 +9,6 @@ use windlass_aggregator::readiness::{self, Readiness};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
-use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
@@ -28,7 +27,9 @@ use windlass_status::ready::is_failure;
 
 use super::{Badge, Tone, run};
 use crate::status::clock::{self, Clocks};
-use crate::status::placement::{cluster_summary_condition, entries, notes, of_placement};
+use crate::status::placement::{
+    cluster_summary_condition, entries, has_failing_workload, notes, of_placement,
+};
 use crate::status::view::{self, ConditionView};
 
 /// The state of a placement on a cluster. Those that need attention come first.
@@ -207,11 +208,7 @@ pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
 fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
     let mut objects = entry.failed_placements.iter().flatten();
     is_failure(stage, condition)
-        || find(
-            entry.conditions.as_deref().unwrap_or_default(),
-            WORKLOAD_FAILING,
-        )
-        .is_some()
+        || has_failing_workload(entry)
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
@@ -410,6 +407,7 @@ fn on_cluster<'a>(
     }
     let state = match summary {
         _ if silence.is_some() => State::Unreachable,
+        _ if has_failing_workload(entry) => State::Failed,
         None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
         None => State::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
