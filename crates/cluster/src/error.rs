@@ -5,7 +5,7 @@ use std::time::Duration;
 use kube::core::Status;
 use windlass_api::text;
 
-/// Maximum length of a stored message, because a proxy may answer with a whole page.
+/// Maximum bytes of a stored message, because a proxy may answer with a whole page.
 const LONGEST_MESSAGE: usize = 1024;
 
 /// An error of one request, classified by what the caller must do.
@@ -300,9 +300,10 @@ mod tests {
             "503 ServiceUnavailable"
         );
         status.message = "é".repeat(5000);
+        // The limit is in bytes, and no character is split.
         assert_eq!(
-            ApiError::from_status(&status).message().chars().count(),
-            LONGEST_MESSAGE + 1
+            ApiError::from_status(&status).message().len(),
+            LONGEST_MESSAGE - 1
         );
     }
 

@@ -412,7 +412,7 @@ const COLUMNS: [(&str, &[(&str, &str, i64, &str)]); 20] = [
             ("Succeeded", "string", 0, "C(Succeeded)"),
             ("Age", "date", 0, ".metadata.creationTimestamp"),
             ("Strategy", "string", 1, ".spec.stagedRolloutStrategyName"),
-            ("Status", "string", 0, "M(Progressing)"),
+            ("Status", "string", 0, ".status.conditions[-1:].message"),
         ],
     ),
     ("ClusterStagedUpdateStrategy", &[]),

@@ -133,7 +133,8 @@ fn the_state_of_a_placement() {
 
 fn binding(cluster: &str, state: &str, generation: i64) -> Arc<Binding> {
     object(json!({
-        "metadata": { "generation": generation }, "status": { "conditions": conditions("Applied Available") },
+        "metadata": { "generation": generation },
+        "status": { "conditions": conditions("Applied Available"), "observedResourceSnapshotName": "web-2-snapshot" },
         "spec": { "state": state, "resourceSnapshotName": "web-2-snapshot", "targetCluster": cluster,
             "schedulingPolicySnapshotName": "", "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "" } },
     }))
