@@ -256,15 +256,13 @@ fn add_cause(view: &AggregateView<'_>, cluster: &mut Cluster<'_>) {
     let binding = view.bindings.get(cluster.name);
     let cause =
         binding.and_then(|found| Report::of(found.binding, found.desired_digest).workload());
-    let cause = cause.map(|cause| Condition {
-        observed_generation: Some(view.generation),
-        ..cause.clone()
-    });
-    cluster
-        .entry
-        .conditions
-        .get_or_insert_default()
-        .extend(cause);
+    if let Some(cause) = cause {
+        let copy = Condition {
+            observed_generation: Some(view.generation),
+            ..cause.clone()
+        };
+        cluster::extend(&mut cluster.entry, copy);
+    }
 }
 
 /// Entries of the slots that found no cluster. They have no identity, so the n-th entry continues the previous n-th

@@ -133,6 +133,12 @@ pub fn selected<'a>(
     }
 }
 
+/// Adds a condition that KubeFleet does not have. The last one stays last, because scripts read it as the result.
+pub fn extend(entry: &mut PerClusterPlacementStatus, condition: Condition) {
+    let list = entry.conditions.get_or_insert_default();
+    list.insert(list.len().saturating_sub(1), condition);
+}
+
 /// The entry without a name for a slot that found no cluster. `decision` explains why a cluster was not selected.
 pub fn unfilled(
     view: &AggregateView<'_>,

@@ -10,6 +10,8 @@ use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::{Condition, Time};
 use windlass_status::conditions::{find, status};
 
+use crate::cluster;
+
 /// Condition type in a cluster's entry. It exists only while it is False.
 const REACHABLE: &str = "Reachable";
 
@@ -45,14 +47,15 @@ pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>
         return;
     };
     let message = format!("Cluster {name} has been unreachable since {since}");
-    entry.conditions.get_or_insert_default().push(Condition {
+    let mark = Condition {
         type_: REACHABLE.to_owned(),
         status: Status::False.as_str().to_owned(),
         reason: "ClusterUnreachable".to_owned(),
         message,
         observed_generation: Some(generation),
         last_transition_time: Time(*since),
-    });
+    };
+    cluster::extend(entry, mark);
 }
 
 /// The condition that says that an entry's cluster is unreachable.
