@@ -228,9 +228,10 @@ fn a_missing_right_is_reported_unless_the_cause_is_known() {
 
 #[test]
 fn a_failed_workload_still_names_the_missing_right() {
-    let mut case = Case::of("Job", &[]);
-    let failed = json!({"status": {"conditions": [{"type": "Failed", "status": "True"}]}});
-    (case.workload, case.denied) = (workload("Job", &failed), Some(Source::Pods));
+    let mut case = Case::of("Deployment", &[]);
+    let late = json!({"status": {"conditions": [
+        {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}]}});
+    (case.workload, case.denied) = (workload("Deployment", &late), Some(Source::Pods));
     let told = case.told();
     assert!(
         told.starts_with("ObjectFailed") && told.contains("no right to list pods"),
