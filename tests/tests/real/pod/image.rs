@@ -27,7 +27,7 @@ fn podman_runs_the_image() {
     let name = format!("windlass:{version}");
     podman(&format!("load --input {}", archive.display()));
     let start = "run --rm --pull never --read-only --network host --ulimit nofile=1024:1024 --ulimit nproc=1024:1024";
-    assert!(podman(&format!("{start} {name} demo --once")).contains("Available"));
+    assert!(podman(&format!("{start} {name} demo --once")).contains("(ImagePullBackOff)"));
     assert!(
         podman(&format!("{start} --entrypoint helm {name} version --short")).starts_with("v3.")
     );

@@ -82,10 +82,9 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
     cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
     let status = cluster.run(documented("windlass status"));
     for placement in ["bank", "blog", "shop", "team-a/team-settings"] {
-        assert!(
-            status.contains(documented(placement).trim_end_matches("4d")),
-            "{status}"
-        );
+        // Only the age differs.
+        let mut parts = documented(placement).split("4d");
+        assert!(parts.all(|part| status.contains(part.trim())), "{status}");
     }
     assert_eq!(changes(&before, &delivered(cluster)), [""; 0]);
 
