@@ -1,5 +1,11 @@
 //! Connecting to an API server.
 
+mod dial;
+mod http2;
+mod retry_after;
+mod stack;
+mod token_file;
+
 use std::borrow::Borrow;
 use std::time::Duration;
 
@@ -7,11 +13,12 @@ use http::{HeaderValue, Request, Response, StatusCode};
 use kube::Client;
 use kube::client::{AuthError, Body, ClientBuilder, DynBody};
 use kube::config::Kubeconfig;
-use tower::BoxError;
 use tower::limit::ConcurrencyLimitLayer;
 use tower::util::BoxService;
+use tower::{BoxError, ServiceExt};
 
 use crate::error::chain;
+use crate::exchange;
 use crate::proxy::Proxies;
 use crate::rate::{Rate, RateLayer};
 use crate::requests::RequestCounter;
@@ -23,6 +30,9 @@ type GenericService = BoxService<Request<Body>, Response<Box<DynBody>>, BoxError
 
 /// A watch may be silent for minutes. The server ends it after five at most.
 const READ_TIMEOUT: Duration = Duration::from_secs(330);
+
+/// A command fails instead of waiting longer than this between two attempts.
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 /// Options for the connection to an API server.
 #[derive(Clone, Debug)]
@@ -73,7 +83,8 @@ impl ConnectOptions {
 ///
 /// The proxy comes from the kubeconfig or else from the environment; see [`crate::proxy`].
 ///
-/// The client does not retry. The queue does that, with backoff and jitter.
+/// The client repeats a request only if its connection closes, and repeating does no harm. The queue retries the rest,
+/// with backoff and jitter.
 ///
 /// # Errors
 /// The kubeconfig has no usable server or credentials.
@@ -89,31 +100,33 @@ pub async fn connect(
     config.headers.push((http::header::USER_AGENT, user_agent));
     config.connect_timeout = Some(options.connect_timeout);
     config.read_timeout = Some(READ_TIMEOUT);
-    config.default_retry = false;
-    let stack: ClientBuilder<GenericService> = match simulated::wire(&config) {
-        Some(wire) => ClientBuilder::new(BoxService::new(wire), config.default_namespace),
+    let namespace = config.default_namespace.clone();
+    let service: GenericService = match simulated::wire(&config) {
+        Some(wire) => BoxService::new(wire),
         None => {
             let exec = config.auth_info.exec.as_ref();
             let plugin = exec.and_then(|exec| exec.command.clone());
-            ClientBuilder::try_from(config)
-                .map_err(|error| unusable(&error, plugin.as_deref().unwrap_or_default()))?
+            stack::of(config)
+                .map_err(|error| unusable(&*error, plugin.as_deref().unwrap_or_default()))?
         }
     };
     // The layer that was added last comes first, so the timeout of a request starts after it has got its place. The
     // place is released when the response begins, so open watches use none.
-    Ok(stack
-        .with_layer(
-            &requests
-                .layer(&options.target, options.request_timeout)
-                .read_only(options.read_only),
-        )
-        .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
-        .with_layer(&RateLayer(options.rate))
-        .build())
+    Ok(
+        ClientBuilder::new(service.and_then(retry_after::into_status), namespace)
+            .with_layer(
+                &requests
+                    .layer(&options.target, options.request_timeout)
+                    .read_only(options.read_only),
+            )
+            .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
+            .with_layer(&RateLayer(options.rate))
+            .build(),
+    )
 }
 
-/// For commands, which have no queue: repeats a request for a few seconds while the server answers 429. An API server
-/// does that when it is overloaded, and for the first list of a kind after its start.
+/// For commands, which have no queue: repeats a request up to five times while the server answers 429, after the pause
+/// that it asks for. An API server does that when it is overloaded, and for the first list of a kind after its start.
 #[must_use]
 pub fn retrying(client: Client) -> Client {
     let namespace = client.default_namespace().to_owned();
@@ -127,7 +140,12 @@ pub fn retrying(client: Client) -> Client {
                 if response.status() != StatusCode::TOO_MANY_REQUESTS {
                     return Ok(response);
                 }
-                clock::sleep(Duration::from_millis(delay)).await;
+                let asked = exchange::retry_after(response.headers()).unwrap_or_default();
+                if asked > LONGEST_PAUSE {
+                    return Ok(response);
+                }
+                drop(response);
+                clock::sleep(Duration::from_millis(delay).max(asked)).await;
             }
             client.send(Request::from_parts(head, body)).await
         }
@@ -136,14 +154,14 @@ pub fn retrying(client: Client) -> Client {
 }
 
 /// What a user can do about a kubeconfig. `plugin` is its credential plugin.
-fn unusable(error: &kube::Error, plugin: &str) -> ConnectError {
+fn unusable(error: &(dyn std::error::Error + 'static), plugin: &str) -> ConnectError {
     let why = chain(error);
-    ConnectError::Unusable(match error {
-        kube::Error::Auth(AuthError::AuthExecStart(why)) => {
+    ConnectError::Unusable(match error.downcast_ref() {
+        Some(kube::Error::Auth(AuthError::AuthExecStart(why))) => {
             format!("can't run the credential plugin {plugin} ({why}); install it and add it to PATH")
         }
         // The output may contain a credential.
-        kube::Error::Auth(AuthError::AuthExecRun { out, .. }) => {
+        Some(kube::Error::Auth(AuthError::AuthExecRun { out, .. })) => {
             format!("the credential plugin {plugin} failed ({}); log in again", out.status)
         }
         // rustls reads only certificates of version 3.

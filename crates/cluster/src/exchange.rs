@@ -5,12 +5,17 @@
 use std::time::Duration;
 
 use http::{HeaderMap, Request};
+use jiff::fmt::rfc2822::DateTimeParser;
 use kube::Client;
 use kube::client::Body;
 use kube::core::Status;
 use serde::de::DeserializeOwned;
 
+use crate::clock;
 use crate::error::ApiError;
+
+/// A misconfigured proxy must not stop a controller for hours.
+pub(crate) const LONGEST_HINT: Duration = Duration::from_secs(300);
 
 /// How a request failed.
 #[derive(Debug)]
@@ -91,14 +96,16 @@ fn outcome_unknown(status: &Status) -> bool {
     }
 }
 
-/// API servers send seconds. Only a proxy would send a date.
-fn retry_after(headers: &HeaderMap) -> Option<Duration> {
-    let seconds = headers
+/// The pause that an answer asks for, up to a limit. API servers send seconds; a proxy may send a date.
+pub(crate) fn retry_after(headers: &HeaderMap) -> Option<Duration> {
+    let text = headers
         .get(http::header::RETRY_AFTER)?
         .to_str()
         .ok()?
-        .trim()
-        .parse()
-        .ok()?;
-    Some(Duration::from_secs(seconds))
+        .trim();
+    let seconds = text.parse().ok().or_else(|| {
+        let until = DateTimeParser::new().parse_timestamp(text).ok()?;
+        u64::try_from(until.duration_since(clock::now()).as_secs()).ok()
+    })?;
+    Some(Duration::from_secs(seconds).min(LONGEST_HINT))
 }

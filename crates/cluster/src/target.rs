@@ -54,6 +54,10 @@ pub(crate) fn of(kubeconfig: &Kubeconfig, proxies: &Proxies) -> Result<Config, C
         .as_deref()
         .map(authorities)
         .transpose()?;
+    // kube reads that file again every minute, so the authority can be rotated.
+    if cluster.certificate_authority_data.is_none() && config.root_cert.is_some() {
+        config.root_cert_file = cluster.certificate_authority.as_ref().map(Into::into);
+    }
     config.accept_invalid_certs = cluster.insecure_skip_tls_verify.unwrap_or(false);
     config.disable_compression = cluster.disable_compression.unwrap_or(false);
     config.tls_server_name.clone_from(&cluster.tls_server_name);

@@ -19,6 +19,7 @@ mod deploy;
 mod drift;
 mod hub_controllers;
 mod kubefleet;
+mod networks;
 mod pod;
 mod real_servers;
 mod restored;
@@ -41,6 +42,7 @@ fn main() -> std::process::ExitCode {
         drift::tests(),
         hub_controllers::tests(),
         kubefleet::tests(),
+        networks::tests(),
         pod::tests(),
         real_servers::tests(),
         restored::tests(),

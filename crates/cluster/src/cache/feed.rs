@@ -8,7 +8,8 @@
 //! |---|---|
 //! | ends after its normal time | the next watch, at once: an idle fleet costs nothing else |
 //! | ends early, or fails | the server is asked for its version; if that is lower than the known one, another list |
-//! | ends early, and the server does not report its version within a second | another list: the server's versions may have exceeded the known one |
+//! | ends early, and the server is then down or takes long to report its version | another list: it may have been restored, and its versions may have exceeded the known one |
+//! | is refused with 429, or the request for the version is | the same request again, after the pause that the server asks for |
 //! | does not end after its normal time | another list: the connection was dead for an unknown time |
 //! | continues from a version that the server no longer has (410) | another list |
 
@@ -34,6 +35,8 @@ const EARLY: Duration = Duration::from_secs(1);
 const LATE: Duration = Duration::from_secs(5);
 /// A watch that has lasted this long works, even if it has reported nothing.
 const WORKS: Duration = Duration::from_secs(5);
+/// A load balancer may hold a request while the server restarts. A server that is only busy answers sooner.
+const HELD: Duration = Duration::from_secs(5);
 
 /// Objects that are uncertain after a list, and until when the watch may report them.
 struct Doubt {
@@ -47,6 +50,8 @@ enum End {
     InTime,
     /// Early, with the reason if it is known.
     Early(Option<ApiError>),
+    /// Because the server asks for fewer requests.
+    Throttled(ApiError),
     /// In a way that requires another list.
     Stale(Option<ApiError>),
 }
@@ -62,6 +67,7 @@ async fn run(cache: Arc<Content>, source: Source) {
         source,
         cache,
         outage: Outage::default(),
+        overload: Outage::default(),
         doubt: None,
     };
     loop {
@@ -76,6 +82,8 @@ struct Feed {
     source: Source,
     cache: Arc<Content>,
     outage: Outage,
+    /// A server that answers 429 is not down, so this time is not part of an outage.
+    overload: Outage,
     doubt: Option<Doubt>,
 }
 
@@ -86,7 +94,13 @@ impl Feed {
         let (mut rows, mut unreadable) = (Vec::new(), Vec::new());
         let mut from = None;
         let version = loop {
-            let page = self.source.page(from, &*self.cache.kind).await?;
+            let page = match self.source.page(from.clone(), &*self.cache.kind).await {
+                Err(failure) if failure.throttled => {
+                    self.slow_down(failure.error).await;
+                    continue;
+                }
+                page => page?,
+            };
             for object in page.objects {
                 match object {
                     Sent::Object(object) => rows.push(self.cache.row(object)),
@@ -113,15 +127,14 @@ impl Feed {
     async fn follow(&mut self, mut version: String) {
         loop {
             match self.watch(&mut version).await {
-                End::InTime => {}
+                End::InTime => continue,
                 End::Stale(None) => return,
                 End::Stale(error) => return self.failed(error).await,
-                End::Early(error) => {
-                    self.failed(error).await;
-                    if self.may_be_restored(&version).await {
-                        return;
-                    }
-                }
+                End::Early(error) => self.failed(error).await,
+                End::Throttled(error) => self.slow_down(error).await,
+            }
+            if self.may_be_restored(&version).await {
+                return;
             }
         }
     }
@@ -150,6 +163,7 @@ impl Feed {
             let lasted = clock::monotonic().saturating_duration_since(began);
             if lasted >= WORKS || matches!(event, Some(Ok(_))) {
                 self.outage.ends();
+                self.overload.ends();
             }
             match event {
                 Some(Ok(event)) => self.take(event, version),
@@ -183,19 +197,33 @@ impl Feed {
         }
     }
 
-    /// Whether the server may have been restored. A restored server soon exceeds the known version, so only a prompt
-    /// answer to the first request counts.
+    /// Whether the server may have been restored. A restored server soon exceeds the known version, so its version
+    /// counts only if it has not been down.
     async fn may_be_restored(&mut self, known: &str) -> bool {
         if self.outage.is_long() {
             return true;
         }
-        match self.source.version().await {
-            Ok(version) => self.outage.is_long() || is_below(version.as_deref(), known),
-            Err(failure) => {
-                self.failed(Some(failure.error)).await;
-                true
+        loop {
+            let held = clock::monotonic() + HELD;
+            match self.source.version().await {
+                Ok(version) => {
+                    return clock::monotonic() >= held || is_below(version.as_deref(), known);
+                }
+                Err(failure) if failure.throttled => self.slow_down(failure.error).await,
+                Err(failure) => {
+                    self.failed(Some(failure.error)).await;
+                    return true;
+                }
             }
         }
+    }
+
+    /// Records a 429, and waits before another attempt.
+    async fn slow_down(&mut self, error: ApiError) {
+        let hint = error.retry_after();
+        self.cache.failed(error);
+        self.outage.ends();
+        self.overload.pause(hint).await;
     }
 
     /// Records an error, and waits before another attempt.
@@ -211,6 +239,7 @@ impl Feed {
 fn ended(failure: Failure) -> End {
     match failure.expired {
         true => End::Stale(Some(failure.error)),
+        false if failure.throttled => End::Throttled(failure.error),
         false => End::Early(Some(failure.error)),
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::clock::{self, Instant};
+use crate::exchange::LONGEST_HINT;
 
 /// The pause before another attempt is this fraction of the outage so far. So after an outage of any length, the
 /// remaining pause is short in comparison.
@@ -26,7 +27,7 @@ impl Outage {
         let so_far = self.so_far();
         self.since.get_or_insert_with(clock::monotonic);
         clock::sleep(
-            clock::jitter(pause(so_far), JITTER).max(hint.unwrap_or_default().min(LONGEST)),
+            clock::jitter(pause(so_far), JITTER).max(hint.unwrap_or_default().min(LONGEST_HINT)),
         )
         .await;
     }

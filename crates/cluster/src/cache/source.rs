@@ -52,6 +52,8 @@ pub(super) struct Failure {
     pub(super) error: ApiError,
     /// Whether the server no longer has the requested version or page.
     pub(super) expired: bool,
+    /// Whether the server runs, but asks for fewer requests.
+    pub(super) throttled: bool,
 }
 
 impl Failure {
@@ -59,6 +61,7 @@ impl Failure {
         Self {
             error: ApiError::from_status(status),
             expired: status.code == 410,
+            throttled: status.code == 429,
         }
     }
 }
@@ -68,6 +71,7 @@ impl From<ApiError> for Failure {
         Self {
             error,
             expired: false,
+            throttled: false,
         }
     }
 }

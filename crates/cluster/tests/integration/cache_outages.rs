@@ -287,3 +287,37 @@ async fn a_failing_watch_empties_nothing_and_its_error_does_not_stay_for_ever() 
     f.watching().await;
     assert_eq!(f.cache.len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_throttled_watch_resumes_without_a_list() {
+    const THROTTLED: (u16, &str) = (429, "TooManyRequests");
+    for (watches, probes) in [(3, 0), (0, 3), (2, 2)] {
+        let kind = Kind::default();
+        kind.put("a", "a");
+        let mut f = Fixture::start(&kind);
+        f.next().await;
+        f.watching().await;
+        kind.state.lock().unwrap().refuse_watches = vec![THROTTLED; watches];
+        kind.state.lock().unwrap().refuse_lists = vec![THROTTLED; probes];
+        kind.cut();
+        kind.put("b", "b");
+        assert_eq!(f.next().await, "add n/b");
+        assert_eq!(f.kind.lists(), 1, "{watches} watches, {probes} probes");
+        assert_eq!(f.cache.last_error(), None);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_during_throttling_is_noticed() {
+    let kind = Kind::default();
+    let backup = kind.back_up();
+    kind.put("a", "a");
+    let mut f = Fixture::start(&kind);
+    f.next().await;
+    f.watching().await;
+    kind.break_down(429);
+    clock::sleep(Duration::from_secs(20)).await;
+    kind.restore(backup);
+    kind.recover();
+    assert_eq!(f.next().await, "delete n/a");
+}

@@ -6,4 +6,5 @@ mod common;
 mod discovery;
 mod lease;
 mod proxy;
+mod retry_after;
 mod writer;

@@ -38,6 +38,8 @@ pub struct State {
     /// Requests that only ask for the server's version.
     pub probes: usize,
     pub watch_versions: Vec<String>,
+    /// The changes so far, with their versions.
+    history: Vec<(u64, String)>,
 }
 
 /// The content of a backup.
@@ -75,6 +77,10 @@ impl Kind {
                 return refusal(code, reason, "not now");
             }
             let (sender, receiver) = lines();
+            let from: u64 = parameter("resourceVersion").unwrap().parse().unwrap();
+            for (_, line) in state.history.iter().filter(|(at, _)| *at > from) {
+                sender.unbounded_send(Ok(line.clone())).unwrap();
+            }
             state.watches.push(sender);
             return Reply::Stream(receiver);
         }
@@ -145,7 +151,7 @@ impl Kind {
         state.send("DELETED", &object);
     }
 
-    /// Ends every watch. Changes before the next watch are missed.
+    /// Ends every watch.
     pub fn cut(&self) {
         self.state.lock().unwrap().watches.clear();
     }
@@ -178,6 +184,7 @@ impl Kind {
         let mut state = self.state.lock().unwrap();
         state.version = backup.version;
         state.objects = backup.objects;
+        state.history.clear();
         state.watches.clear();
     }
 
@@ -196,6 +203,9 @@ impl Kind {
 impl State {
     pub fn send(&mut self, type_: &str, object: &Value) {
         let line = format!("{}\n", json!({"type": type_, "object": object}));
+        if type_ != "ERROR" {
+            self.history.push((self.version, line.clone()));
+        }
         self.watches
             .retain(|watch| watch.unbounded_send(Ok(line.clone())).is_ok());
     }

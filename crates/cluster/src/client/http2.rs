@@ -1,0 +1,248 @@
+//! The HTTP/2 connections to one server.
+//!
+//! Requests share one connection. A second one opens only when the first has as many streams as the server allows:
+//! watches never end, so a request that waited for a free stream would wait forever. hyper's own pool would wait, and
+//! would open a connection for each request that arrives before the first handshake ends.
+
+use std::future::{Future, poll_fn};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared, WeakShared};
+use http::{Method, Request, Response};
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
+use hyper::client::conn::http2::{Builder, SendRequest};
+use hyper::rt::{Read, Write};
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use kube::client::{Body, DynBody};
+use parking_lot::Mutex;
+use tower::BoxError;
+
+use crate::clock::{self, Instant};
+use crate::error::chain;
+
+/// A ping follows this much silence. That is less than the idle limit of common load balancers.
+const PING_AFTER: Duration = Duration::from_secs(25);
+/// The connection closes if the answer to a ping takes longer.
+const PING_TIMEOUT: Duration = Duration::from_secs(15);
+/// The number of streams until the server has announced its own limit. It is the API server's default.
+const STREAMS: usize = 100;
+/// So large that a stream which nobody reads does not stop the others.
+const CONNECTION_WINDOW: u32 = 1 << 30;
+/// If a request is given up after this long, and the connection has answered nothing meanwhile, it may be dead.
+const SUSPECT: Duration = Duration::from_secs(1);
+/// How often a request is sent if connections close under it.
+const ATTEMPTS: usize = 3;
+
+pub(super) trait Stream: Read + Write + Send + Unpin {}
+impl<T: Read + Write + Send + Unpin> Stream for T {}
+
+/// A new stream to the server; none if the server has chosen HTTP/1.1.
+pub(super) type Dialed = Result<Option<Box<dyn Stream>>, BoxError>;
+type Dial = Box<dyn Fn() -> BoxFuture<'static, Dialed> + Send + Sync>;
+/// Ends with whether the server speaks HTTP/2.
+type Opening = BoxFuture<'static, Result<bool, String>>;
+
+/// The result of [`Pool::send`].
+pub(super) enum Sent {
+    Answered(Response<Box<DynBody>>),
+    /// The server speaks only HTTP/1.1, and did not get the request.
+    Unsupported(Request<Body>),
+}
+
+pub(super) struct Pool {
+    dial: Dial,
+    connections: Mutex<Vec<Arc<Connection>>>,
+    /// All requests that need a connection wait for the same attempt.
+    opening: Mutex<Option<WeakShared<Opening>>>,
+    is_unsupported: AtomicBool,
+}
+
+struct Connection {
+    sender: SendRequest<Body>,
+    limit: Arc<AtomicUsize>,
+    /// Has one more reference for each open stream.
+    streams: Arc<()>,
+    answers: AtomicUsize,
+    /// A retired connection gets no new requests. Its streams continue.
+    is_retired: AtomicBool,
+}
+
+impl Pool {
+    pub(super) fn new(dial: Dial) -> Arc<Self> {
+        Arc::new(Self {
+            dial,
+            connections: Mutex::default(),
+            opening: Mutex::default(),
+            is_unsupported: AtomicBool::new(false),
+        })
+    }
+
+    pub(super) async fn send(
+        self: &Arc<Self>,
+        mut request: Request<Body>,
+    ) -> Result<Sent, BoxError> {
+        let mut attempts = 0;
+        loop {
+            let Some((connection, stream)) = self.reserve().await? else {
+                return Ok(Sent::Unsupported(request));
+            };
+            let copy = copy_of_read(&request);
+            let mut waiting = Waiting::begin(&connection);
+            let result = connection.sender.clone().try_send_request(request).await;
+            waiting.since = None;
+            let mut error = match result {
+                Ok(response) => {
+                    connection.answers.fetch_add(1, Relaxed);
+                    return Ok(Sent::Answered(response.map(|body| holding(body, stream))));
+                }
+                Err(error) => error,
+            };
+            // Servers and proxies close healthy connections from time to time. A write that was sent may have been
+            // executed, so its caller decides.
+            attempts += 1;
+            match error.take_message().or(copy) {
+                Some(again) if attempts < ATTEMPTS => request = again,
+                _ => return Err(error.into_error().into()),
+            }
+        }
+    }
+
+    /// A connection, and a place for a stream on it; none if the server speaks only HTTP/1.1.
+    async fn reserve(self: &Arc<Self>) -> Result<Option<(Arc<Connection>, Arc<()>)>, BoxError> {
+        let mut closed = 0;
+        while !self.is_unsupported.load(Relaxed) {
+            let opening = {
+                let mut connections = self.connections.lock();
+                let before = connections.len();
+                connections.retain(|connection| connection.is_usable());
+                if let Some(connection) = connections.iter().find(|found| found.has_room()) {
+                    return Ok(Some((
+                        Arc::clone(connection),
+                        Arc::clone(&connection.streams),
+                    )));
+                }
+                closed += usize::from(connections.len() < before);
+                if closed > ATTEMPTS {
+                    return Err("the server closes each new connection".into());
+                }
+                self.opening()
+            };
+            if !opening.await? {
+                self.is_unsupported.store(true, Relaxed);
+            }
+        }
+        Ok(None)
+    }
+
+    /// The attempt to connect that is under way, or a new one. It ends when no request waits for it.
+    fn opening(self: &Arc<Self>) -> Shared<Opening> {
+        let mut current = self.opening.lock();
+        if let Some(opening) = current.as_ref().and_then(WeakShared::upgrade) {
+            return opening;
+        }
+        let pool = Arc::clone(self);
+        let open = async move {
+            let opened = pool.open().await.map_err(|error| chain(&*error));
+            *pool.opening.lock() = None;
+            opened
+        };
+        let opening = open.boxed().shared();
+        *current = opening.downgrade();
+        opening
+    }
+
+    async fn open(&self) -> Result<bool, BoxError> {
+        let Some(stream) = (self.dial)().await? else {
+            return Ok(false);
+        };
+        let mut builder = Builder::new(TokioExecutor::new());
+        builder
+            .timer(TokioTimer::new())
+            .keep_alive_interval(PING_AFTER)
+            .keep_alive_timeout(PING_TIMEOUT)
+            .keep_alive_while_idle(true)
+            .initial_max_send_streams(STREAMS)
+            .initial_connection_window_size(CONNECTION_WINDOW);
+        let (sender, mut task) = builder.handshake(stream).await?;
+        let limit = Arc::new(AtomicUsize::new(STREAMS));
+        let announced = Arc::clone(&limit);
+        let task = poll_fn(move |context| {
+            announced.store(task.current_max_send_streams().max(1), Relaxed);
+            // The requests get the connection's errors.
+            Pin::new(&mut task).poll(context).map(drop)
+        });
+        clock::spawn("connection", task);
+        self.connections.lock().push(Arc::new(Connection {
+            sender,
+            limit,
+            streams: Arc::new(()),
+            answers: AtomicUsize::new(0),
+            is_retired: AtomicBool::new(false),
+        }));
+        Ok(true)
+    }
+}
+
+impl Connection {
+    fn is_usable(&self) -> bool {
+        !self.sender.is_closed() && !self.is_retired.load(Relaxed)
+    }
+
+    fn has_room(&self) -> bool {
+        Arc::strong_count(&self.streams) <= self.limit.load(Relaxed)
+    }
+}
+
+/// Retires a connection if a request is given up during its silence. A lease can't wait for the ping's timeout.
+struct Waiting<'a> {
+    connection: &'a Connection,
+    answers: usize,
+    /// None after the request has ended.
+    since: Option<Instant>,
+}
+
+impl<'a> Waiting<'a> {
+    fn begin(connection: &'a Connection) -> Self {
+        Self {
+            connection,
+            answers: connection.answers.load(Relaxed),
+            since: Some(clock::monotonic()),
+        }
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let is_late = |since| clock::monotonic().saturating_duration_since(since) >= SUSPECT;
+        if self.since.is_some_and(is_late) && self.connection.answers.load(Relaxed) == self.answers
+        {
+            self.connection.is_retired.store(true, Relaxed);
+        }
+    }
+}
+
+fn copy_of_read(request: &Request<Body>) -> Option<Request<Body>> {
+    (request.method() == Method::GET).then(|| {
+        let mut copy = Request::new(Body::empty());
+        *copy.uri_mut() = request.uri().clone();
+        *copy.headers_mut() = request.headers().clone();
+        copy
+    })
+}
+
+/// A body that keeps its place on the connection until it is dropped.
+fn holding(body: Incoming, stream: Arc<()>) -> Box<DynBody> {
+    Box::new(body.map_err(move |error| {
+        let _held = &stream;
+        BoxError::from(error)
+    }))
+}
+
+#[cfg(test)]
+mod tests;
