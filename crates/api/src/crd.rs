@@ -35,9 +35,7 @@ use crate::pull::{InternalMemberCluster, Work};
 use crate::runtime::{self, Runtime};
 use crate::snapshot::{ClusterResourceSnapshot, ClusterSchedulingPolicySnapshot};
 use crate::work::AppliedWork;
-use crate::{
-    SERVED_VERSIONS, SERVED_VERSIONS_OF_EVICTIONS, SERVED_VERSIONS_OF_OVERRIDES, STORAGE_VERSION,
-};
+use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_OVERRIDES, STORAGE_VERSION};
 
 /// Every CRD of the API as JSON, in a fixed order.
 ///
@@ -119,7 +117,7 @@ fn evictions() -> Result<Vec<Value>, serde_json::Error> {
         ClusterResourcePlacementDisruptionBudget::crd(),
     ]
     .into_iter()
-    .map(|crd| finished_in(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_EVICTIONS))
+    .map(|crd| finished_in(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES))
     .collect()
 }
 

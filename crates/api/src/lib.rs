@@ -60,5 +60,6 @@ pub const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
 pub const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
 /// Those of the cluster-scoped kinds of update runs, for the same reason.
 pub const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;
-/// Those of evictions and disruption budgets, which upstream has no v1 of.
+/// Those of evictions and disruption budgets before they got `v1`.
+#[deprecated(note = "they are served in the versions of SERVED_VERSIONS_OF_OVERRIDES")]
 pub const SERVED_VERSIONS_OF_EVICTIONS: [&str; 2] = ["v1alpha1", "v1beta1"];

@@ -5476,6 +5476,61 @@ spec:
     singular: clusterresourceplacementdisruptionbudget
   scope: Cluster
   versions:
+  - name: v1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          ClusterResourcePlacementDisruptionBudget limits how many clusters evictions may remove from the
+          ClusterResourcePlacement of the same name.
+        properties:
+          apiVersion:
+            description: APIVersion defines the versioned schema of this representation
+              of an object.
+            type: string
+          kind:
+            description: Kind is a string value representing the REST resource this
+              object represents.
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: Desired state.
+            properties:
+              maxUnavailable:
+                anyOf:
+                - type: integer
+                - type: string
+                description: |-
+                  Maximum number of unavailable clusters: a number, or a percentage of the placement's target count, rounded up.
+                  Not allowed for PickAll, which has no target count.
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: maxUnavailable must be a non-negative number or a percentage
+                    from 0% to 100%
+                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'')
+                    : self >= 0'
+              minAvailable:
+                anyOf:
+                - type: integer
+                - type: string
+                description: |-
+                  Minimum number of clusters that must stay available: a number, or a percentage of the placement's target count,
+                  rounded up. Must be a number for PickAll.
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: minAvailable must be a non-negative number or a percentage
+                    from 0% to 100%
+                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'')
+                    : self >= 0'
+            type: object
+            x-kubernetes-validations:
+            - message: maxUnavailable and minAvailable are mutually exclusive
+              rule: '!(has(self.maxUnavailable) && has(self.minAvailable))'
+        required:
+        - spec
+        type: object
+    served: true
+    storage: false
   - name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -5607,6 +5662,133 @@ spec:
     singular: clusterresourceplacementeviction
   scope: Cluster
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .status.conditions[?(@.type=="Valid")].status
+      name: Valid
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Executed")].status
+      name: Executed
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: |-
+          ClusterResourcePlacementEviction removes the resources of a ClusterResourcePlacement from one cluster, within the
+          placement's disruption budget.
+        properties:
+          apiVersion:
+            description: APIVersion defines the versioned schema of this representation
+              of an object.
+            type: string
+          kind:
+            description: Kind is a string value representing the REST resource this
+              object represents.
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: Desired state.
+            properties:
+              clusterName:
+                description: Name of the member cluster to remove the resources from.
+                maxLength: 255
+                type: string
+                x-kubernetes-validations:
+                - message: clusterName is immutable; create another eviction
+                  rule: self == oldSelf
+              placementName:
+                description: Name of the ClusterResourcePlacement.
+                maxLength: 255
+                type: string
+                x-kubernetes-validations:
+                - message: placementName is immutable; create another eviction
+                  rule: self == oldSelf
+              retry:
+                description: How the hub handles an eviction that is not currently
+                  allowed.
+                enum:
+                - Never
+                - WhenAllowed
+                type: string
+            required:
+            - clusterName
+            - placementName
+            type: object
+          status:
+            description: Observed state. Result of the eviction. Only the hub writes
+              it.
+            properties:
+              conditions:
+                description: Valid, Executed.
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      maxLength: 1024
+                      minLength: 1
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      maxLength: 316
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+              evicting:
+                description: |-
+                  Extension: UID of the binding that this eviction deletes. The hub records it before it requests the deletion.
+                  Once that binding is deleted, the eviction counts as executed, even if the cluster has received resources since.
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .status.conditions[?(@.type=="Valid")].status
       name: Valid

@@ -175,7 +175,7 @@ fn every_extension_is_documented_and_optional() {
     }
 }
 
-/// The versions in which KubeFleet serves a kind.
+/// The versions in which KubeFleet serves a kind, or is about to.
 fn served(kind: &str) -> &'static [&'static str] {
     match kind {
         _ if kind.contains("Override")
@@ -185,7 +185,7 @@ fn served(kind: &str) -> &'static [&'static str] {
             &["v1", "v1alpha1", "v1beta1"]
         }
         "ClusterResourcePlacementEviction" | "ClusterResourcePlacementDisruptionBudget" => {
-            &["v1alpha1", "v1beta1"]
+            &["v1", "v1alpha1", "v1beta1"]
         }
         _ if kind.contains("Envelope") || ONE_VERSION.contains(&kind) => &["v1beta1"],
         _ => &["v1", "v1beta1"],
