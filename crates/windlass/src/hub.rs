@@ -115,7 +115,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }
-    let _exporter = args.otlp_endpoint.as_ref().map(otlp::export).transpose()?;
+    let collector = args.otlp_endpoint.as_ref();
+    let collector = collector.filter(|_| !otlp::is_turned_off(|name| std::env::var(name).ok()));
+    let _exporter = collector.map(otlp::export).transpose()?;
     let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
     let options = options(args)?;
     let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());

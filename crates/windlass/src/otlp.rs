@@ -18,6 +18,13 @@ pub fn export(_: &Url) -> Result<(), Failure> {
     Err("--otlp-endpoint: this build can't send traces; build it with the feature otlp".into())
 }
 
+/// Whether OpenTelemetry's standard variables turn traces off.
+pub fn is_turned_off(variable: impl Fn(&str) -> Option<String>) -> bool {
+    let is =
+        |name, word| variable(name).is_some_and(|value| value.trim().eq_ignore_ascii_case(word));
+    is("OTEL_SDK_DISABLED", "true") || is("OTEL_TRACES_EXPORTER", "none")
+}
+
 /// Reads the URL of a collector, and adds the path for traces if it is missing.
 pub fn endpoint(text: &str) -> Result<Url, String> {
     const PATH: &str = "/v1/traces";
@@ -38,6 +45,21 @@ pub fn endpoint(text: &str) -> Result<Url, String> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn the_standard_variables_turn_traces_off() {
+        for (name, value, expected) in [
+            ("OTEL_SDK_DISABLED", "true", true),
+            ("OTEL_SDK_DISABLED", "TRUE", true),
+            ("OTEL_SDK_DISABLED", "false", false),
+            ("OTEL_TRACES_EXPORTER", "none", true),
+            ("OTEL_TRACES_EXPORTER", "otlp", false),
+            ("OTEL_METRICS_EXPORTER", "none", false),
+        ] {
+            let variable = |asked: &str| (asked == name).then(|| value.to_owned());
+            assert_eq!(super::is_turned_off(variable), expected, "{name}={value}");
+        }
+    }
+
     #[test]
     fn the_path_is_added_once() {
         for (given, expected) in [

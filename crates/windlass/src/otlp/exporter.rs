@@ -22,13 +22,23 @@ impl Exporter {
             .with_endpoint(endpoint.as_str())
             .build();
         let exporter = exporter.map_err(|error| format!("--otlp-endpoint: {error}"))?;
-        let name = std::env::var("OTEL_SERVICE_NAME").unwrap_or_else(|_| "windlass-hub".to_owned());
         let provider = SdkTracerProvider::builder()
-            .with_resource(Resource::builder().with_service_name(name).build())
+            .with_resource(resource())
             .with_batch_exporter(exporter)
             .build();
         opentelemetry::global::set_tracer_provider(provider.clone());
         Ok(Self(provider))
+    }
+}
+
+/// The standard variables describe the service. Without a name in them, the SDK would call it unknown.
+fn resource() -> Resource {
+    let detected = Resource::builder().build();
+    match detected.get(&"service.name".into()) {
+        Some(name) if !name.as_str().starts_with("unknown_service") => detected,
+        _ => Resource::builder()
+            .with_service_name("windlass-hub")
+            .build(),
     }
 }
 
