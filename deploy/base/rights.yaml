@@ -220,6 +220,11 @@ rules:
     resources: [leases]
     resourceNames: [windlass-hub]
     verbs: [get, list, watch, update]
+  # The hub does nothing while KubeFleet's hub holds this Lease.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [136224848560.hub.fleet.azure.com]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

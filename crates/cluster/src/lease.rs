@@ -13,6 +13,7 @@
 //! one ends, because a new process starts from the current state.
 
 pub mod lead;
+pub(crate) mod rival;
 pub mod step;
 pub mod unused;
 

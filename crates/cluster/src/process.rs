@@ -13,12 +13,14 @@ use kube::Client;
 use kube::config::Kubeconfig;
 use prometheus::Registry;
 use tokio::task::JoinHandle;
+use windlass_api::ObjectKey;
 use windlass_metrics::Readiness;
 
 use crate::cache::CacheSet;
 use crate::client::{ConnectError, ConnectOptions, connect};
 use crate::events::{Events, instance};
 use crate::lease::lead::Lead;
+use crate::lease::rival::Rival;
 use crate::lease::step::Timing;
 use crate::requests::RequestCounter;
 use crate::writer::Writer;
@@ -102,6 +104,7 @@ pub struct Setup {
     kubeconfig: Kubeconfig,
     connection: ConnectOptions,
     background: Tasks,
+    rival: Option<Rival>,
 }
 
 impl Setup {
@@ -149,7 +152,14 @@ impl Setup {
             kubeconfig,
             connection,
             background: Tasks(vec![sender]),
+            rival: None,
         })
+    }
+
+    /// Names the Lease of another program that does the same work. While that is held, this process is not ready and
+    /// does not lead; if it becomes held, the process ends. `advice` says what a user must do then.
+    pub fn yield_to(&mut self, lease: ObjectKey, advice: &'static str) {
+        self.rival = Some(Rival::watch(self.client.clone(), lease, advice));
     }
 
     /// Serves metrics and probes on the addresses, and joins the election for the lease in a namespace. Without
@@ -164,8 +174,12 @@ impl Setup {
         timing: Option<Timing>,
     ) -> Result<Process, ProcessError> {
         for &address in addresses {
-            let caches = self.caches.clone();
-            let readiness = Readiness::new(move || caches.unsynced());
+            let (caches, rival) = (self.caches.clone(), self.rival.clone());
+            let readiness = Readiness::new(move || {
+                let mut waits_for = caches.unsynced();
+                waits_for.extend(rival.as_ref().and_then(Rival::objection));
+                waits_for
+            });
             let server = windlass_metrics::serve(address, self.registry.clone(), readiness).await;
             let server = server.map_err(|error| ProcessError::Serve(address, error))?;
             self.background.spawn("metrics", server);
@@ -173,8 +187,13 @@ impl Setup {
         // A separate connection, so that a renewal does not wait behind other requests.
         self.connection.rate = None;
         let client = connect(&self.kubeconfig, &self.connection, &self.requests).await?;
-        let caches = self.caches.clone();
-        let ready = async move { caches.wait_synced().await };
+        let (caches, rival) = (self.caches.clone(), self.rival.clone());
+        let ready = async move {
+            caches.wait_synced().await;
+            if let Some(rival) = rival {
+                rival.wait_until_free().await;
+            }
+        };
         let name = self.identity.field_manager;
         let lead = Lead::start(client, name, namespace, timing, &self.registry, ready)?;
         Ok(Process {
@@ -229,6 +248,18 @@ impl Process {
             tracing::error!("the workers have ended");
             Ok(())
         };
+        let work = async {
+            let Some(rival) = &self.setup.rival else {
+                return work.await;
+            };
+            rival.report().await;
+            rival.wait_until_free().await;
+            tokio::select! {
+                biased;
+                why = rival.wait_until_held() => Err(ProcessError::LeadershipLost(why).into()),
+                result = work => result,
+            }
+        };
         let result = tokio::select! {
             biased;
             why = self.lead.lost() => {
@@ -249,6 +280,7 @@ impl Process {
         self.lead.release().await;
         self.setup.events.drain(EVENTS_TIMEOUT).await;
         self.setup.caches.stop();
+        self.setup.rival.iter().for_each(Rival::stop);
         result
     }
 }

@@ -34,6 +34,8 @@ use crate::world::World;
 
 /// Field manager of every write on the hub, and name of the lease.
 pub const FIELD_MANAGER: &str = "windlass-hub";
+/// The Lease of KubeFleet's hub.
+pub const KUBEFLEET_LEASE: &str = "136224848560.hub.fleet.azure.com";
 /// Maximum number of bindings processed at the same time. It is high because each waits for its cluster, and few of
 /// them belong to the same cluster. An idle worker costs little.
 const DELIVERY_WORKERS: usize = 1024;
@@ -165,7 +167,12 @@ async fn work_until(
         rate: options.hub_rate,
         ..ConnectOptions::new("hub")
     };
-    let setup = Setup::connect_to(identity, &files, connection).await?;
+    let mut setup = Setup::connect_to(identity, &files, connection).await?;
+    setup.yield_to(
+        ObjectKey::namespaced(HUB_NAMESPACE, KUBEFLEET_LEASE),
+        "That is KubeFleet's hub, and two hubs would undo each other's work. Stop it, or install the chart with \
+         kubefleet.takeOver=true (docs/move-from-kubefleet.md)",
+    );
     let queues = Queues::default();
     let observer = Observer::new(&setup.registry, &queues, setup.events.clone())?;
     let world = World::start(&setup.client, &setup.caches, queues, observer);

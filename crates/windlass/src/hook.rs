@@ -80,7 +80,7 @@ async fn uninstall(hub: &Writer) -> Result<(), Failure> {
         return kubefleet::start(hub, &name).await;
     }
     // After a failed takeover, KubeFleet's hub is still running.
-    let successor = if is_held(hub, kubefleet::LEASE).await? {
+    let successor = if is_held(hub, windlass_hub::run::KUBEFLEET_LEASE).await? {
         Successor::KubeFleet
     } else {
         Successor::None

@@ -11,6 +11,7 @@
     - {apiGroups: [""], resources: [pods], verbs: [list]}
     - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ quote $kubefleet.deployment }}], verbs: [get, update]}
     - {apiGroups: [apps], resources: [deployments], resourceNames: [windlass-hub], verbs: [get]}
+    - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [136224848560.hub.fleet.azure.com], verbs: [delete]}
     - {apiGroups: [windlass.dev], resources: [guardrails], verbs: [bypass]}
   ClusterRole:
     - apiGroups: [admissionregistration.k8s.io]

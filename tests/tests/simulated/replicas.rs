@@ -130,6 +130,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_killed_leader_is_replaced,
         a_leader_that_is_told_to_end_hands_over after [a_killed_leader_is_replaced],
         a_leader_that_wakes_up_late_harms_nothing,
+        no_hub_acts_while_kubefleet_holds_its_lease,
     };
     vec![list.build()]
 }
@@ -254,4 +255,43 @@ fn state(fleet: &Fleet) -> String {
     }
     assert!(state.contains("web"), "{state}");
     state
+}
+
+fn kubefleet_lease(renewed: Timestamp) -> String {
+    format!(
+        "
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata: {{name: 136224848560.hub.fleet.azure.com, namespace: fleet-system}}
+spec: {{holderIdentity: hub-agent-1, leaseDurationSeconds: 600, renewTime: '{renewed:.6}'}}
+"
+    )
+}
+
+fn no_hub_acts_while_kubefleet_holds_its_lease(Fixture { leader, fleet }: &mut Fixture) {
+    let objection = "hub-agent-1 holds the Lease fleet-system/136224848560.hub.fleet.azure.com";
+    fleet.apply("hub", &kubefleet_lease(windlass_cluster::clock::now()));
+    assert_eq!(exit_status(leader).code(), Some(1));
+
+    for flags in [&SHORT[..], &["--leader-elect=false"]] {
+        fleet.apply("hub", &kubefleet_lease(windlass_cluster::clock::now()));
+        let mut hub = fleet.spawn_hub(flags);
+        eventually("the hub is not ready, and says why", || {
+            hub.http("/readyz")
+                .is_ok_and(|page| page.contains(objection))
+        });
+        let data = flags.len().to_string();
+        fleet.apply("hub", &placed("beside", &data));
+        assert_eq!((hub.writes(), holder(fleet)), (Vec::new(), String::new()));
+        fleet.kubectl(
+            "hub",
+            "delete lease 136224848560.hub.fleet.azure.com -n fleet-system",
+        );
+        eventually("the hub acts", || data_is(fleet, "beside", &data));
+        hub.signal("TERM");
+        assert!(exit_status(&mut hub).success());
+    }
+
+    fleet.apply("hub", &kubefleet_lease(Timestamp::UNIX_EPOCH));
+    *leader = leads_alone(fleet, &SHORT);
 }

@@ -6,6 +6,7 @@ use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
 };
 use k8s_openapi::api::apps;
+use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use kube::api::ApiResource;
 use kube::core::Selector;
@@ -14,13 +15,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
+use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, POLL_INTERVAL, TIMEOUT, wait_for_end_of_pods};
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::{follow, members};
 
-/// The Lease of KubeFleet's hub.
-pub const LEASE: &str = "136224848560.hub.fleet.azure.com";
 /// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
 const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
 const WORKLOAD_FLAG: &str = "enable-workload";
@@ -85,10 +85,29 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
     delete_webhooks(hub).await?;
     wait_for_end_of_pods(hub, &selector.to_string()).await?;
     delete_webhooks(hub).await?;
+    delete_lease(hub).await;
     print_line(&format!(
         "stopped Deployment {name}, and deleted its webhooks"
     ));
     Ok(())
+}
+
+/// Without this, Windlass's hub would wait until the Lease expires. So a failure only costs time.
+async fn delete_lease(hub: &Writer) {
+    let kind = ApiResource::erase::<Lease>(&());
+    let deleted = hub.delete_dyn(
+        &kind,
+        Some(HUB_NAMESPACE),
+        KUBEFLEET_LEASE,
+        None,
+        Propagation::Background,
+    );
+    match deleted.await {
+        Ok(()) | Err(ApiError::NotFound(_)) => {}
+        Err(error) => print_line(&format!(
+            "the hub will wait until KubeFleet's Lease expires, because it can't be deleted: {error}"
+        )),
+    }
 }
 
 /// The name of the Deployment that [`stop`] has stopped.

@@ -1,0 +1,156 @@
+//! The Lease of another program that does the same work. While that program holds it, this process must not act.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use kube::runtime::watcher;
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+
+use crate::cache::{Cache, CacheOptions};
+use crate::clock::{self, Instant};
+use crate::error::ApiError;
+use crate::signal::Signal;
+
+/// What is known about the Lease. Clones share it.
+#[derive(Clone)]
+pub(crate) struct Rival {
+    key: ObjectKey,
+    cache: Cache<Lease>,
+    changed: Signal,
+    /// The last renewal that was seen, and when it expires.
+    renewal: Arc<parking_lot::Mutex<Option<(Timestamp, Instant)>>>,
+    advice: &'static str,
+}
+
+impl Rival {
+    pub(crate) fn watch(client: Client, key: ObjectKey, advice: &'static str) -> Self {
+        let changed = Signal::default();
+        let notifier = changed.clone();
+        let options = CacheOptions {
+            on_change: Arc::new(move |_| notifier.notify()),
+            ..CacheOptions::default()
+        };
+        let only = watcher::Config::default().fields(&format!("metadata.name={}", key.name));
+        let api = Api::namespaced(client, &key.namespace);
+        Self {
+            cache: Cache::start("rival's lease", api, only, options),
+            key,
+            changed,
+            renewal: Arc::default(),
+            advice,
+        }
+    }
+
+    /// Why this process must not act now.
+    pub(crate) fn objection(&self) -> Option<String> {
+        let (holder, _) = self.holder()?;
+        Some(format!(
+            "{holder} holds the Lease {}. {}",
+            self.key, self.advice
+        ))
+    }
+
+    /// Logs what keeps this process from acting, or from knowing whether it may.
+    pub(crate) async fn report(&self) {
+        if let Some(why) = self.first_objection().await {
+            tracing::error!("this process does nothing while {why}");
+        } else if let Some(error) = self.cache.failure() {
+            tracing::warn!(%error, "can't check whether somebody holds the Lease {}", self.key);
+        }
+    }
+
+    /// Waits for the first read. Roles from earlier releases may not allow it; that stops nothing.
+    async fn first_objection(&self) -> Option<String> {
+        while !self.cache.is_synced()
+            && !matches!(self.cache.failure(), Some(ApiError::Rejected(_)))
+        {
+            tokio::select! {
+                biased;
+                () = self.cache.wait_synced() => {}
+                () = clock::sleep(Duration::from_secs(1)) => {}
+            }
+        }
+        self.objection()
+    }
+
+    /// Waits until nobody holds the Lease.
+    pub(crate) async fn wait_until_free(&self) {
+        let mut changes = self.changed.waiter();
+        self.first_objection().await;
+        while let Some((_, until)) = self.holder() {
+            tokio::select! {
+                biased;
+                () = changes.changed() => {}
+                () = clock::sleep_until(until) => {}
+            }
+        }
+    }
+
+    /// Waits until somebody holds the Lease, and returns the objection.
+    pub(crate) async fn wait_until_held(&self) -> String {
+        let mut changes = self.changed.waiter();
+        loop {
+            match self.objection() {
+                Some(why) => return why,
+                None => changes.changed().await,
+            }
+        }
+    }
+
+    pub(crate) fn stop(&self) {
+        self.cache.stop();
+    }
+
+    /// Who holds the Lease, and until when.
+    fn holder(&self) -> Option<(String, Instant)> {
+        let spec = self.cache.get(&self.key)?.spec.clone()?;
+        let holder = spec
+            .holder_identity
+            .clone()
+            .filter(|name| !name.is_empty())?;
+        let renewed = spec.renew_time.as_ref()?.0;
+        let (now, mut known) = (clock::monotonic(), self.renewal.lock());
+        let until = match *known {
+            Some((seen, until)) if seen == renewed => until,
+            // A renewal that this process has watched is recent, whatever the holder's clock shows.
+            Some(_) => now + remaining(&spec, renewed),
+            None => now + remaining(&spec, clock::precise_now()),
+        };
+        *known = Some((renewed, until));
+        (now < until).then_some((holder, until))
+    }
+}
+
+/// How long a Lease still lasts.
+fn remaining(spec: &LeaseSpec, now: Timestamp) -> Duration {
+    let lasts = u64::try_from(spec.lease_duration_seconds.unwrap_or_default()).unwrap_or_default();
+    let age = spec
+        .renew_time
+        .as_ref()
+        .map(|renewed| now.duration_since(renewed.0));
+    let age = age.and_then(|age| Duration::try_from(age).ok());
+    Duration::from_secs(lasts).saturating_sub(age.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+
+    use super::*;
+
+    #[test]
+    fn a_lease_never_lasts_longer_than_its_duration() {
+        let at = |second| Timestamp::from_second(second).unwrap();
+        for (renewed, expected) in [(1000, 60), (990, 50), (940, 0), (0, 0), (5000, 60)] {
+            let spec = LeaseSpec {
+                lease_duration_seconds: Some(60),
+                renew_time: Some(MicroTime(at(renewed))),
+                ..LeaseSpec::default()
+            };
+            assert_eq!(remaining(&spec, at(1000)).as_secs(), expected, "{renewed}");
+        }
+    }
+}
