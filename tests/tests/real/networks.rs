@@ -1,8 +1,10 @@
-//! The hub behind a load balancer that cuts idle connections, or drops them without a word.
+//! The hub behind a load balancer that cuts idle connections, drops them silently, or answers 429.
 #![allow(
     clippy::disallowed_methods,
     reason = "the balancer and the suite's figures use real time"
 )]
+
+mod throttling;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -102,6 +104,8 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         idle_watches_share_a_connection_that_stays_open,
         watches_resume_after_a_silent_connection,
+        throttling::watches_wait_as_asked_and_resume_without_a_list,
+        a_new_certificate_authority_is_used_without_a_restart,
     };
     vec![list.build()]
 }
@@ -221,4 +225,28 @@ fn watches_resume_after_a_silent_connection(
         of_configmaps("list") - before[0] == of_configmaps("watch") - before[1]
     });
     assert!(hub.leads() && hub.ended().is_none());
+}
+
+fn a_new_certificate_authority_is_used_without_a_restart(Fixture { fleet, .. }: &Fixture) {
+    let text = std::fs::read_to_string(fleet.hub_kubeconfig()).unwrap();
+    let mut config: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let (path, tls) = (fleet.kubeconfig("hub-rotated"), fleet.tls());
+    let (cluster, file) = (
+        &mut config["clusters"][0]["cluster"],
+        path.with_extension("crt"),
+    );
+    *cluster = serde_json::json!({"server": cluster["server"], "certificate-authority": file});
+    std::fs::write(&path, config.to_string()).unwrap();
+    // The server's own certificate has not signed itself.
+    std::fs::copy(&tls.certificate, &file).unwrap();
+    let standby = fleet.spawn_hub_with(&path, &[], &[]);
+    eventually("the server is not trusted", || {
+        standby
+            .http("/readyz")
+            .is_ok_and(|page| page.contains("UnknownIssuer"))
+    });
+    std::fs::copy(&tls.authority, &file).unwrap();
+    within(Duration::from_secs(120), "the standby is ready", || {
+        standby.is_ready()
+    });
 }
