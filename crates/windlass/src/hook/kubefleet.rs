@@ -1,6 +1,6 @@
 //! Stops KubeFleet's hub, and starts it again.
 
-use std::collections::BTreeSet;
+mod flags;
 
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
@@ -23,14 +23,6 @@ use crate::{follow, members};
 
 /// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
 const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
-const WORKLOAD_FLAG: &str = "enable-workload";
-/// These flags change what placements select. With other values, Windlass would add or delete objects on members.
-const SELECTION_FLAGS: [&str; 4] = [
-    "allowed-propagating-apis",
-    "skipped-propagating-apis",
-    "skipped-propagating-namespaces",
-    WORKLOAD_FLAG,
-];
 
 /// Spec and status stay JSON, so an edit keeps the fields that this version does not know.
 #[derive(Clone, Debug, Deserialize, Serialize, kube_derive::Resource)]
@@ -70,7 +62,7 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
         }
     }
     let selector = Selector::try_from(LabelSelector::deserialize(&spec["selector"])?)?;
-    check_flags(&theirs, flags)?;
+    flags::check(&theirs, flags)?;
     edit(hub, name, |deployment| {
         let before = deployment.spec.insert("replicas".to_owned(), 0.into());
         let replicas = before.and_then(|number| number.as_i64()).unwrap_or(1);
@@ -178,68 +170,4 @@ async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-fn check_flags(theirs: &[String], ours: &[String]) -> Result<(), String> {
-    for flag in SELECTION_FLAGS {
-        let (expected, given) = (value(theirs, flag), value(ours, flag));
-        if expected.split(';').collect::<BTreeSet<_>>() != given.split(';').collect() {
-            return Err(format!(
-                "KubeFleet's hub has --{flag}={expected:?}, but Windlass would have {given:?} and place other \
-                 objects; set the same value (in the chart: flags.{flag}). Nothing was changed"
-            ));
-        }
-    }
-    Ok(())
-}
-
-/// The value of a flag as Go reads it: with one or two dashes, and the last one counts.
-fn value(args: &[String], flag: &str) -> String {
-    let found = args.iter().enumerate().rev().find_map(|(at, arg)| {
-        let arg = arg.strip_prefix('-')?.trim_start_matches('-');
-        match arg
-            .replace("enable-custom-workload", WORKLOAD_FLAG)
-            .strip_prefix(flag)?
-        {
-            "" if flag == WORKLOAD_FLAG => Some("true".to_owned()),
-            "" => args.get(at + 1).cloned(),
-            rest => rest.strip_prefix('=').map(str::to_owned),
-        }
-    });
-    let found = found.unwrap_or_default();
-    if flag == WORKLOAD_FLAG {
-        (cli::yes(&found) == Ok(true)).to_string()
-    } else {
-        found
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn both_hubs_must_select_the_same_objects() {
-        for (theirs, ours, is_accepted) in [
-            ("--enable-workload=false --v=5 -add_dir_header", "", true),
-            ("--enable-workload=true", "", false),
-            ("-enable-workload --v=5", "--enable-workload=true", true),
-            ("", "--allowed-propagating-apis=apps", false),
-            (
-                "--skipped-propagating-apis a;b",
-                "--skipped-propagating-apis=b;a",
-                true,
-            ),
-            (
-                "--skipped-propagating-namespaces=a",
-                "--skipped-propagating-namespaces=b",
-                false,
-            ),
-        ] {
-            let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
-            assert_eq!(
-                super::check_flags(&words(theirs), &words(ours)).is_ok(),
-                is_accepted,
-                "{theirs}"
-            );
-        }
-    }
 }
