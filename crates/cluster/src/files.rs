@@ -2,27 +2,61 @@
 //! documents or JSON objects; lists; and the booleans and numbers of YAML 1.1 ([`crate::yaml`]).
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use crate::yaml;
 
-/// Reads the values in a file, or from standard input for `-`. Empty documents are omitted.
+/// Reads the values in a file, in the manifests of a folder, or from standard input for `-`. Empty documents are
+/// omitted.
 ///
 /// # Errors
-/// Why the file can't be read, with its name.
+/// Why a file can't be read, with its name.
 pub fn read(path: &Path) -> Result<Vec<Value>, String> {
+    let named = |why: String| format!("{}: {why}", path.display());
     let mut bytes = Vec::new();
     let all = if path == Path::new("-") {
         std::io::stdin().read_to_end(&mut bytes).map(drop)
+    } else if path.is_dir() {
+        let files = manifests_in(path).map_err(|error| named(error.to_string()))?;
+        let all: Result<Vec<_>, _> = files.iter().map(|file| read(file)).collect();
+        return Ok(all?.concat());
     } else {
         std::fs::read(path).map(|read| bytes = read)
     };
     all.map_err(|error| error.to_string())
-        .and_then(|()| values(&text(bytes)?))
-        .map_err(|error| format!("{}: {error}", path.display()))
+        .and_then(|()| decode(&bytes))
+        .map_err(named)
+}
+
+/// The JSON and YAML files in a folder, without those in its subfolders.
+fn manifests_in(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
+    let mut files = BTreeSet::new();
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        let extension = path.extension().and_then(OsStr::to_str);
+        if matches!(extension, Some("json" | "yaml" | "yml")) && !path.is_dir() {
+            files.insert(path);
+        }
+    }
+    Ok(files)
+}
+
+/// The values in a file's content. Comments can have any encoding. In values, kubectl would silently replace the bytes
+/// that are not UTF-8.
+fn decode(bytes: &[u8]) -> Result<Vec<Value>, String> {
+    let is_intact = |value: &Value| !value.to_string().contains(char::REPLACEMENT_CHARACTER);
+    match text(bytes.to_vec()) {
+        Ok(text) => values(&text),
+        Err(why) => values(&String::from_utf8_lossy(bytes))
+            .ok()
+            .filter(|values| values.iter().all(is_intact))
+            .ok_or(why),
+    }
 }
 
 /// The text of a file.
@@ -57,25 +91,44 @@ pub fn values(text: &str) -> Result<Vec<Value>, String> {
 /// # Errors
 /// The position that is neither YAML nor JSON, or at which the values become too large.
 pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
-    let read = match text.trim_start().starts_with('{') {
-        true => json(text).map_err(|error| error.to_string())?,
-        false => yaml(text, largest)?,
-    };
+    let (mut read, end) = json(text);
+    read.extend(yaml(text, end, largest)?);
     let values = read.into_iter().flat_map(items);
     Ok(values.filter(|value| !value.is_null()).collect())
 }
 
-fn json(text: &str) -> Result<Vec<Value>, serde_json::Error> {
-    serde_json::Deserializer::from_str(text)
-        .into_iter()
-        .collect()
+/// The JSON objects at the start of a text, and where they end. What follows is YAML, which may start with a brace, too.
+fn json(text: &str) -> (Vec<Value>, usize) {
+    let (mut all, mut end) = (Vec::new(), 0);
+    let mut stream = serde_json::Deserializer::from_str(text).into_iter();
+    while let Some(Ok(mut object @ Value::Object(_))) = stream.next() {
+        make_whole(&mut object);
+        all.push(object);
+        end = stream.byte_offset();
+    }
+    (all, end)
 }
 
-fn yaml(text: &str, largest: usize) -> Result<Vec<Value>, String> {
+/// kubectl sends 30.0 as 30.
+fn make_whole(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(make_whole),
+        Value::Object(fields) => fields.values_mut().for_each(make_whole),
+        Value::Number(number) if number.is_f64() => {
+            if let Some(whole) = number.as_f64().and_then(yaml::float) {
+                *value = whole;
+            }
+        }
+        _ => {}
+    }
+}
+
+/// The values in the text from an offset on.
+fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<Value>, String> {
     let left = Cell::new(largest);
     let mut all = Vec::new();
-    for document in documents(text) {
-        all.extend(yaml::read(document, &left).map_err(|error| {
+    for document in documents(text.get(from..).unwrap_or_default()) {
+        all.extend(yaml::read(&without_mark(document), &left).map_err(|error| {
             let offset = document.as_ptr() as usize - text.as_ptr() as usize;
             let before = text.get(..offset).unwrap_or_default().matches('\n').count();
             match before {
@@ -90,6 +143,22 @@ fn yaml(text: &str, largest: usize) -> Result<Vec<Value>, String> {
     Ok(all)
 }
 
+/// kubectl reads each document as a file of its own. So a comment may touch the `---`, and files with byte-order marks
+/// can be concatenated. The lines keep their numbers.
+fn without_mark(document: &str) -> String {
+    let is_mark = |line: &str| {
+        let rest = line.strip_prefix("---").map(str::trim);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('#'))
+    };
+    match document.split_once('\n') {
+        Some((first, rest)) if is_mark(first) => {
+            format!("\n{}", rest.trim_start_matches('\u{feff}'))
+        }
+        None if is_mark(document) => String::new(),
+        _ => document.to_owned(),
+    }
+}
+
 /// The documents in a text, each with the comments before it. A line that starts with `---` always separates
 /// documents, because YAML does not allow it elsewhere.
 #[must_use]
@@ -97,9 +166,9 @@ pub fn documents(text: &str) -> Vec<&str> {
     let mut documents = Vec::new();
     let (mut begin, mut at) = (0, 0);
     for line in text.split_inclusive('\n') {
-        let is_mark = line
-            .strip_prefix("---")
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with(char::is_whitespace));
+        let is_mark = line.strip_prefix("---").is_some_and(|rest| {
+            rest.is_empty() || rest.starts_with(|c: char| c.is_whitespace() || c == '#')
+        });
         if is_mark {
             documents.push(text.get(begin..at).unwrap_or_default());
             begin = at;
@@ -149,6 +218,8 @@ mod tests {
 
     const OBJECT: &str = "apiVersion: v1\nkind: Secret\n";
 
+    const FLOW: &str = "{apiVersion: v1,\n kind: Secret}";
+
     fn object() -> Value {
         json!({"apiVersion": "v1", "kind": "Secret"})
     }
@@ -174,6 +245,26 @@ mod tests {
     }
 
     #[test]
+    fn only_comments_can_have_another_encoding() {
+        let with = |line: &[u8]| decode(&[OBJECT.as_bytes(), line].concat());
+        assert_eq!(with(b"# caf\xE9"), Ok(vec![object()]));
+        assert!(with(b"a: caf\xE9").unwrap_err().contains("not UTF-8"));
+    }
+
+    #[test]
+    fn a_folder_stands_for_its_manifests_in_order() {
+        let folder = std::env::temp_dir().join(format!("windlass-files-{}", std::process::id()));
+        std::fs::create_dir_all(folder.join("sub.yaml")).unwrap();
+        for name in ["c.yml", "a.yaml", "b.json", "d.txt", "sub.yaml/e.yaml"] {
+            std::fs::write(folder.join(name), json!({"name": name}).to_string()).unwrap();
+        }
+        let found = read(&folder);
+        std::fs::remove_dir_all(&folder).unwrap();
+        let expected = ["a.yaml", "b.json", "c.yml"].map(|name| json!({"name": name}));
+        assert_eq!(found.unwrap(), expected);
+    }
+
+    #[test]
     fn every_object_of_a_text() {
         let two = [object(), object()];
         let json = object().to_string();
@@ -192,6 +283,16 @@ mod tests {
                 &two,
             ),
             (String::new(), &[]),
+            (format!("{FLOW}\n---\n{FLOW}"), &two),
+            (format!("{json}\n---\n{json}\n"), &two),
+            (format!("{json}\r\n---\r\n{OBJECT}"), &two),
+            (format!("{json} # first\n---\n# second\n{json}"), &two),
+            (format!("{json}\n{}", json.replace('}', ",}")), &two),
+            (format!("{json}{json}\n\t\n"), &two),
+            (format!("{OBJECT}---# second\n{OBJECT}---"), &two),
+            (format!("{OBJECT}---\n\u{feff}{OBJECT}"), &two),
+            (format!("{OBJECT}...\n---\n{OBJECT}...\n"), &two),
+            (format!("{OBJECT}--- {FLOW}"), &two),
         ];
         for (text, expected) in rows {
             assert_eq!(values(&text).unwrap(), expected, "{text}");
@@ -202,10 +303,13 @@ mod tests {
             values("a: yes\nb: 010"),
             Ok(vec![json!({"a": true, "b": 8})])
         );
-        assert!(
-            values("{apiVersion: v1, kind: Secret}").is_err(),
-            "as kubectl"
+        assert_eq!(
+            values(r#"{"a": [30.0, 1e2, 1.5, {"b": -0.0}]}"#),
+            Ok(vec![json!({"a": [30, 100, 1.5, {"b": 0}]})])
         );
+        for broken in ["{\"a\": 1", "{\"a\": 1} {\"b\"", "{a: [}"] {
+            assert!(values(broken).unwrap_err().contains("line"), "{broken}");
+        }
         let error = values(&format!("{OBJECT}---\na: [")).unwrap_err();
         assert!(
             error.starts_with("in the document that starts on line 3"),

@@ -217,7 +217,7 @@ fn whole(digits: &str) -> Option<i128> {
 }
 
 /// A number in Go's form: without a fraction if it has none.
-fn float(value: f64) -> Option<Value> {
+pub(crate) fn float(value: f64) -> Option<Value> {
     if value.fract() == 0.0 && value.abs() < 9e15 {
         return Some(Value::from(value as i64));
     }

@@ -51,9 +51,9 @@ pub struct Args {
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
-    /// Manifest of the new or changed placement; - reads standard input.
+    /// Manifest of the new or changed placement, or a folder with manifests; - reads standard input. Can be repeated.
     #[arg(long, short, env = "WINDLASS_FILE")]
-    file: Option<PathBuf>,
+    file: Vec<PathBuf>,
     /// Change a field, such as spec.policy.numberOfClusters=5; can be repeated. The value is YAML; null removes the
     /// field.
     #[arg(long, value_name = "PATH=VALUE")]
@@ -79,8 +79,8 @@ pub struct Args {
 
 impl Args {
     pub fn check(&self) -> Result<(), Failure> {
-        match (&self.placement, &self.file) {
-            (None, None) => Err(proposal::UNNAMED.into()),
+        match (&self.placement, &self.file[..]) {
+            (None, []) => Err(proposal::UNNAMED.into()),
             _ => Ok(()),
         }
     }
@@ -99,7 +99,7 @@ impl Args {
         let of_manifest = own.find_map(|own| {
             own["namespace"]
                 .as_str()
-                .filter(|_| own["name"] == *named.name)
+                .filter(|namespace| !namespace.is_empty() && own["name"] == *named.name)
         });
         let chosen = chosen.or(of_manifest.filter(|_| named.namespace.is_none()));
         let key = named.key(chosen.unwrap_or_default(), &self.connection)?;
@@ -266,8 +266,7 @@ async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Fail
         .as_deref()
         .map(|word| Reference::parse(word, &PLACEMENTS));
     let named = named.transpose()?;
-    let manifests = args.file.as_deref().map(proposal::read_file).transpose()?;
-    let manifests = manifests.unwrap_or_default();
+    let manifests = proposal::read_files(&args.file)?;
     let namespace = args.namespace(named.as_ref(), &manifests)?;
     let is_namespaced = namespace.is_some()
         || manifests

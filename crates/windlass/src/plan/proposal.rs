@@ -1,8 +1,7 @@
 //! From a manifest, a name and changes to the placement as it would be stored.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 
 use kube::ResourceExt;
 use serde_json::{Map, Value, json};
@@ -35,10 +34,14 @@ pub struct Made {
     pub warnings: Vec<String>,
 }
 
-/// The placements in a file, or in the standard input for `-`.
-pub fn read_file(path: &Path) -> Result<Vec<Value>, Failure> {
-    let found = placements(files::read(path)?);
-    found.map_err(|error| format!("{}: {error}", path.display()).into())
+/// The placements in files and folders, or in the standard input for `-`. None without a path.
+pub fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let objects: Result<Vec<_>, _> = paths.iter().map(|path| files::read(path)).collect();
+    let names: Vec<_> = paths.iter().map(|path| path.to_string_lossy()).collect();
+    placements(objects?.concat()).map_err(|error| format!("{}: {error}", names.join(", ")).into())
 }
 
 /// The placements among objects; at least one.
@@ -85,7 +88,7 @@ pub fn named(
     }
     let within = match text("/kind") {
         Some("ResourcePlacement") => {
-            let own = text("/metadata/namespace");
+            let own = text("/metadata/namespace").filter(|own| !own.is_empty());
             match (own, namespace) {
                 (Some(own), Some(asked)) if own != asked => {
                     return Err(format!("the manifest is for namespace {own}, not {asked}").into());
@@ -121,6 +124,10 @@ pub fn make(wanted: Wanted, existing: Option<&Placement>, set: &[String]) -> Res
     for change in set {
         apply(&mut manifest, change)?;
     }
+    // The API server ignores the status in an apply.
+    if let Some(fields) = manifest.as_object_mut() {
+        fields.remove("status");
+    }
     let admitted = crd::admit(&crd::hub_crds()?, &mut manifest).ok_or_else(|| {
         let version = manifest.get("apiVersion").cloned().unwrap_or_default();
         format!("{kind} is not served as {version}")
@@ -142,13 +149,10 @@ pub fn make(wanted: Wanted, existing: Option<&Placement>, set: &[String]) -> Res
             }
             placement.status.clone_from(&existing.status);
         }
-        if let Some(annotations) = manifest.pointer("/metadata/annotations") {
-            // Protection is one of them. As with apply, others stay.
-            let annotations: Option<BTreeMap<String, String>> =
-                serde_json::from_value(annotations.clone())?;
-            placement
-                .annotations_mut()
-                .extend(annotations.unwrap_or_default());
+        // Protection is one of them. As with apply, others stay.
+        match annotations(&manifest) {
+            Ok(written) => placement.annotations_mut().extend(written),
+            Err(why) => refused.push(why),
         }
         if refused.is_empty() {
             return Ok(Made {
@@ -162,6 +166,22 @@ pub fn make(wanted: Wanted, existing: Option<&Placement>, set: &[String]) -> Res
         refused.join("; ")
     )
     .into())
+}
+
+/// The annotations of a manifest. One without a value is empty.
+fn annotations(manifest: &Value) -> Result<Vec<(String, String)>, String> {
+    let one = |(key, value): (&String, &Value)| match value {
+        Value::Null => Ok((key.clone(), String::new())),
+        Value::String(text) => Ok((key.clone(), text.clone())),
+        _ => Err(format!(
+            "metadata.annotations.{key}: it must be a string; put the value in quotes"
+        )),
+    };
+    match &manifest["metadata"]["annotations"] {
+        Value::Null => Ok(Vec::new()),
+        Value::Object(all) => all.iter().map(one).collect(),
+        _ => Err("metadata.annotations: it must be an object".to_owned()),
+    }
 }
 
 /// What is wrong with the name of a placement.
@@ -437,6 +457,39 @@ mod tests {
             let made = make(wanted, existing, &[]).unwrap();
             assert_eq!(json!(made.placement.annotations()), expected);
         }
+    }
+
+    #[test]
+    fn what_kubectl_accepts_is_planned() {
+        let plan = |metadata: &str, rest: &str| {
+            let text = format!(
+                "{{apiVersion: {PLACEMENT_GROUP}/v1beta1, kind: ResourcePlacement, metadata: {{name: web, {metadata}}},
+                  spec: {{resourceSelectors: {}}}, {rest}}}",
+                selectors()
+            );
+            let wanted = named(files::values(&text).unwrap().pop(), None, None, "usual")?;
+            make(wanted, None, &[]).map(|made| made.placement)
+        };
+        for (metadata, rest, annotations) in [
+            (
+                "annotations: {a: null, b: x}",
+                "",
+                json!({"a": "", "b": "x"}),
+            ),
+            ("annotations: null, labels: {a: null}", "", json!({})),
+            ("namespace: '', creationTimestamp: null", "", json!({})),
+            ("", "status: null", json!({})),
+            ("", "status: {conditions: [{}]}", json!({})),
+        ] {
+            let placement = plan(metadata, rest).unwrap();
+            assert_eq!(json!(placement.annotations()), annotations);
+            assert_eq!(placement.namespace().as_deref(), Some("usual"));
+        }
+        let error = plan("annotations: {a: true}", "").unwrap_err().to_string();
+        assert!(
+            error.contains("metadata.annotations.a: it must be a string"),
+            "{error}"
+        );
     }
 
     #[test]
