@@ -1,5 +1,7 @@
 //! `windlass join`: gives the hub rights and credentials on a member.
 
+mod account;
+pub mod address;
 pub mod claim;
 pub mod identity;
 mod marks;
@@ -17,10 +19,11 @@ use serde_json::Value;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
-use windlass_cluster::kubeconfig::is_insecure;
-use windlass_cluster::{ApiError, Writer, clock, files, parse_stored_kubeconfig};
+use windlass_cluster::{ApiError, Writer, clock, files};
 use windlass_member::{credentials, install};
 
+use self::account::Account;
+use self::address::{Address, AddressFlags};
 use self::claim::{Joining, Verbosity};
 use self::identity::Candidate;
 use self::marks::Marks;
@@ -46,6 +49,8 @@ pub struct Args {
     hub: HubConnection,
     #[command(flatten)]
     member: MemberConnection,
+    #[command(flatten)]
+    address: AddressFlags,
     /// Rights of the hub on the member: all, or a YAML file with a list of RBAC rules or a ClusterRole. The minimum
     /// rights the hub needs are added to those in the file.
     #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
@@ -111,9 +116,10 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let rules = rights(&args.rights)?;
     let candidate = Candidate::check(&hub, (name, known), &member, args.replace).await?;
     let former = register::former(&hub, &args, known, &candidate.uid).await?;
-    let (secret, stored) = make_credentials(&hub, name, &candidate, &rules, &mut joining).await?;
-    register::register(&hub, &args, (&candidate, &secret), former.as_ref()).await?;
-    joining.print_line(&stored);
+    let address = args.address.resolve(&hub, name, &candidate).await?;
+    let made = make_credentials(&hub, name, (&candidate, &address), &rules, &mut joining).await?;
+    let registered = register::register(&hub, &args, (&candidate, &made.secret), former.as_ref());
+    made.finish(&hub, name, &joining, registered.await).await?;
     if let Some(former) = former {
         joining.print_line(&format!(
             "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
@@ -159,16 +165,64 @@ pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
     ));
 }
 
-/// Gives the hub rights on a member. Returns the Secret for the hub, and what to print once it is stored.
+/// Credentials that the hub does not have yet.
+pub struct Credentials {
+    pub secret: Secret,
+    /// What to print once they are stored.
+    line: String,
+    account: Account,
+}
+
+impl Credentials {
+    /// Reports that they are stored, or else removes a new account.
+    pub async fn finish(
+        &self,
+        hub: &Writer,
+        name: &str,
+        joining: &Joining,
+        stored: Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        if let Err(failure) = stored {
+            let undone = self
+                .account
+                .undo_unless_used(hub, (name, &self.secret), joining, failure);
+            return Err(undone.await);
+        }
+        joining.print_line(&self.line);
+        Ok(())
+    }
+}
+
+/// Gives the hub rights on a member. If that fails, a new account is removed.
 pub async fn make_credentials(
     hub: &Writer,
     name: &str,
-    candidate: &Candidate,
+    (candidate, address): (&Candidate, &Address),
+    rules: &Value,
+    joining: &mut Joining,
+) -> Result<Credentials, Failure> {
+    may_join(&candidate.member, joining).await?;
+    address.warn_if_loopback(hub).await;
+    let account = Account::find(&candidate.member).await?;
+    match grant(hub, name, (candidate, address), rules, joining).await {
+        Ok((secret, line)) => Ok(Credentials {
+            secret,
+            line,
+            account,
+        }),
+        Err(failure) => Err(account.undo(joining, failure).await),
+    }
+}
+
+/// Returns the Secret for the hub, and what to print once it is stored.
+async fn grant(
+    hub: &Writer,
+    name: &str,
+    (candidate, address): (&Candidate, &Address),
     rules: &Value,
     joining: &mut Joining,
 ) -> Result<(Secret, String), Failure> {
     let member = &candidate.member;
-    may_join(member, joining).await?;
     if joining.verbosity == Verbosity::Rights {
         let rules = yaml_serde::to_string(rules)?;
         print_line(&format!(
@@ -192,8 +246,8 @@ pub async fn make_credentials(
     };
     let is_lasting = lasting.is_some();
     token.secret = lasting.unwrap_or(token.secret);
-    let kubeconfig = credentials::kubeconfig(name, &candidate.endpoint, &token.secret);
-    try_out(&kubeconfig).await?;
+    let kubeconfig = credentials::kubeconfig(name, &address.endpoint, &token.secret);
+    address.try_out(&kubeconfig, candidate).await?;
     let mut secret = credentials::secret(name, &kubeconfig, &token, now);
     let mut valid = format!("valid until {}", token.expires);
     if is_lasting {
@@ -201,6 +255,7 @@ pub async fn make_credentials(
         "valid as long as its ServiceAccount exists".clone_into(&mut valid);
     }
     credentials::note_cluster(&mut secret, &candidate.uid);
+    address.note(&mut secret);
     let stored = format!(
         "hub: its credentials, {valid}, are in Secret {}/{}",
         names::HUB_NAMESPACE,
@@ -440,19 +495,6 @@ async fn served(member: &Client) -> Result<(), ApiError> {
 async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
     let until = clock::monotonic() + READY_TIMEOUT;
     follow::retry(until, Duration::from_millis(100), |_| true, attempt).await
-}
-
-/// Uses the credentials once, as the hub will: read by the same rules, and sent to the same server.
-async fn try_out(kubeconfig: &Value) -> Result<(), Failure> {
-    let kubeconfig = parse_stored_kubeconfig(kubeconfig.to_string().as_bytes())?;
-    if is_insecure(&kubeconfig) {
-        print_line(
-            "warning: the member's kubeconfig does not verify the server's certificate, so the hub won't either",
-        );
-    }
-    let client = cli::client(kubeconfig).await?;
-    let works = wait_for(|| served(&client)).await;
-    works.map_err(|error| api_failure("testing the new credentials on the member", &error))
 }
 
 #[cfg(test)]

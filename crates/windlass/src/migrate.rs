@@ -13,7 +13,7 @@ use windlass_cluster::{Writer, clock};
 use crate::cli::{self, Failure, api_failure, print_line};
 use crate::connection::{HubConnection, MemberConnection};
 use crate::follow;
-use crate::join::{self, claim::Joining, identity::Candidate};
+use crate::join::{self, address::AddressFlags, claim::Joining, identity::Candidate};
 use crate::same_hub;
 
 /// How we appear in managedFields.
@@ -34,6 +34,8 @@ pub struct Args {
     hub: HubConnection,
     #[command(flatten)]
     member: MemberConnection,
+    #[command(flatten)]
+    address: AddressFlags,
     /// With --to push: rights of the hub on the member, as in windlass join.
     #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
     rights: String,
@@ -168,13 +170,14 @@ async fn start_push(
     let name = &args.name;
     let rules = join::rights(&args.rights)?;
     let candidate = Candidate::check(hub, (name, Some(cluster)), member, args.replace).await?;
+    let address = args.address.resolve(hub, name, &candidate).await?;
     // Before there are credentials: without the mark, the hub would clear them away.
     mark(hub, args).await?;
     let mut joining = Joining::of(hub, &args.hub.files(), name, args.take_over).await?;
-    let made = join::make_credentials(hub, name, &candidate, &rules, &mut joining);
-    let (secret, stored) = made.await?;
-    join::register::store(hub, &secret).await?;
-    joining.print_line(&stored);
+    let made = join::make_credentials(hub, name, (&candidate, &address), &rules, &mut joining);
+    let made = made.await?;
+    let stored = join::register::store(hub, &made.secret).await;
+    made.finish(hub, name, &joining, stored).await?;
     let known =
         |cluster: &mut MemberCluster| cli::annotate(cluster, labels::CLUSTER_UID, &candidate.uid);
     cli::change(hub, None, name, known)

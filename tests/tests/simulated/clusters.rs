@@ -1,5 +1,6 @@
 //! Member clusters on a real fleet: credentials that change, and clusters that leave and come back.
 
+mod address;
 mod dying;
 mod identity;
 mod marks;
@@ -73,6 +74,7 @@ pub(crate) fn tests() -> Vec<Group> {
     };
     vec![
         list.build(),
+        address::tests(),
         dying::tests(),
         identity::tests(),
         marks::tests(),

@@ -129,6 +129,12 @@ impl Joining {
         }
     }
 
+    /// Whether the claim names another hub.
+    pub async fn is_claimed_by_another(&self, member: &Writer) -> Result<bool, ApiError> {
+        let claim = read(member).await?.as_ref().and_then(Claim::of);
+        Ok(claim.is_some_and(|claim| claim.hub != self.name()))
+    }
+
     /// Claims the cluster. `role`: UID of the hub's ClusterRole there, with which the claim goes. A conflict means
     /// that everything has to be looked at anew.
     pub async fn put(&mut self, hub: &Writer, member: &Writer, role: &str) -> Result<(), ApiError> {

@@ -3,6 +3,7 @@
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
+use kube::config::Kubeconfig;
 use kube::core::PartialObjectMeta;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
@@ -117,17 +118,23 @@ fn described(server: Option<&String>, uid: Option<&String>) -> String {
 
 /// The API server that the hub's credentials for a cluster name, if it has usable ones.
 async fn stored_server(hub: &Writer, name: &str) -> Result<Option<String>, Failure> {
-    let secret: Option<Secret> = hub
-        .get(Some(names::HUB_NAMESPACE), &names::credentials_secret(name))
-        .await
-        .map_err(|error| api_failure("reading the credentials on the hub", &error))?;
-    let bytes = secret.and_then(|secret| secret.data?.remove(KUBECONFIG_KEY));
-    let kubeconfig = bytes.and_then(|bytes| parse_stored_kubeconfig(&bytes.0).ok());
+    let secret = stored_secret(hub, name).await?;
+    let kubeconfig = secret.as_ref().and_then(stored_kubeconfig);
     let stored = kubeconfig.as_ref().and_then(Stored::of);
     Ok(stored.map(|stored| stored.server))
 }
 
-async fn uid_of(member: &Writer) -> Result<String, Failure> {
+pub(super) async fn stored_secret(hub: &Writer, name: &str) -> Result<Option<Secret>, Failure> {
+    hub.get(Some(names::HUB_NAMESPACE), &names::credentials_secret(name))
+        .await
+        .map_err(|error| api_failure("reading the credentials on the hub", &error))
+}
+
+pub(super) fn stored_kubeconfig(secret: &Secret) -> Option<Kubeconfig> {
+    parse_stored_kubeconfig(&secret.data.as_ref()?.get(KUBECONFIG_KEY)?.0).ok()
+}
+
+pub(super) async fn uid_of(member: &Writer) -> Result<String, Failure> {
     let namespace: Option<Namespace> = member
         .get(None, "kube-system")
         .await

@@ -1,0 +1,129 @@
+//! The address at which the hub reaches a member, and a `join` that fails.
+
+use std::io::copy;
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::thread;
+
+use serde_json::{Value, json};
+use windlass_tests::charts::{Reply, Web};
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use super::identity::join_as;
+use super::{condition, stored};
+use crate::fleets;
+
+const MEMBER: &str = "member-1";
+
+pub fn tests() -> Group {
+    let list = scenarios! {
+        the_hub_uses_the_chosen_address_until_another_is_chosen,
+        a_failed_join_removes_only_an_account_that_it_created,
+        a_hub_in_a_pod_can_not_use_a_loopback_address,
+    };
+    list.build()
+}
+
+fn join(fleet: &Fleet, flags: &str) -> Result<String, String> {
+    join_as(fleet, MEMBER, MEMBER, flags)
+}
+
+fn server_of(kubeconfig: &Value) -> String {
+    let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str();
+    server.unwrap().to_owned()
+}
+
+/// Another URL for the member's API server.
+fn forwarded(fleet: &Fleet) -> String {
+    let file = std::fs::read_to_string(fleet.kubeconfig(MEMBER)).unwrap();
+    let server = server_of(&yaml_serde::from_str(&file).unwrap());
+    let (scheme, rest) = server.split_once("://").unwrap();
+    let target = rest.split('/').next().unwrap().to_owned();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let rest = rest.replace(&target, &listener.local_addr().unwrap().to_string());
+    thread::spawn(move || {
+        for near in listener.incoming().flatten() {
+            let Ok(far) = TcpStream::connect(&target) else {
+                return;
+            };
+            let back = (far.try_clone().unwrap(), near.try_clone().unwrap());
+            for (mut from, mut to) in [(near, far), back] {
+                thread::spawn(move || (copy(&mut from, &mut to), to.shutdown(Shutdown::Both)));
+            }
+        }
+    });
+    format!("{scheme}://{rest}")
+}
+
+fn the_hub_uses_the_chosen_address_until_another_is_chosen() {
+    let mut fleet = fleets::with_crds("address", 1);
+    fleet.start_hub();
+    let other = forwarded(&fleet);
+    for flags in [format!("--server {other}"), String::new()] {
+        let said = join(&fleet, &flags).unwrap();
+        assert!(!said.contains("untested"), "{said}");
+        assert_eq!(server_of(&stored(&fleet, MEMBER)), other);
+    }
+    eventually("the hub reaches the cluster", || {
+        condition(&fleet, MEMBER, "Healthy", "status") == "True"
+    });
+    fleet.kill_hub();
+    let closed = TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let said = join(&fleet, &format!("--server {closed}")).unwrap();
+    assert!(said.contains("credentials are untested"), "{said}");
+    assert_eq!(
+        server_of(&stored(&fleet, MEMBER)),
+        format!("https://{closed}")
+    );
+}
+
+fn a_failed_join_removes_only_an_account_that_it_created() {
+    let fleet = fleets::with_crds("failed-join", 1);
+    let account = || {
+        [
+            "clusterrole windlass-hub",
+            "clusterrolebinding windlass-hub",
+            "sa windlass-hub -n fleet-system",
+            "appliedwork windlass-hub",
+        ]
+        .map(|what| !fleet.get(MEMBER, what, "{.metadata.uid}").is_empty())
+    };
+    // A proxy that accepts only its own tokens.
+    let proxy = Web::start();
+    let path = "/apis/placement.kubernetes-fleet.io/v1beta1/appliedworks";
+    proxy.reply(path, Reply::status(401));
+    let behind_proxy = format!("--server {}", proxy.url());
+
+    let error = join(&fleet, &behind_proxy).unwrap_err();
+    for words in ["rejected the new token", "--server", "is removed"] {
+        assert!(error.contains(words), "{error}");
+    }
+    assert!(!error.contains("kubeconfig's credentials"), "{error}");
+    eventually("the account is gone", || account() == [false; 4]);
+    assert_eq!(fleet.get("hub", "cluster member-1", "{.kind}"), "");
+
+    join(&fleet, "").unwrap();
+    let before = stored(&fleet, MEMBER);
+    let error = join(&fleet, &behind_proxy).unwrap_err();
+    assert!(!error.contains("is removed"), "{error}");
+    assert_eq!((account(), stored(&fleet, MEMBER)), ([true; 4], before));
+}
+
+fn a_hub_in_a_pod_can_not_use_a_loopback_address() {
+    let fleet = fleets::with_crds("loopback", 1);
+    let warns = || {
+        join(&fleet, "--quiet")
+            .unwrap()
+            .contains("is a loopback address")
+    };
+    assert!(!warns());
+    let labels = json!({"app": "hub"});
+    let hub = json!({"apiVersion": "apps/v1", "kind": "Deployment",
+        "metadata": {"name": "windlass-hub", "namespace": "fleet-system"},
+        "spec": {"selector": {"matchLabels": labels},
+                 "template": {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "i"}]}}}});
+    fleet.apply("hub", &hub.to_string());
+    assert!(warns());
+}
