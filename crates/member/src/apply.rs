@@ -8,15 +8,14 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide};
+use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide, is_job};
 use windlass_render::immutable::{is_immutable, with_advice};
 use windlass_render::manifest::ManifestId;
-use windlass_status::digest::Digest;
 
 use crate::applier::{Application, Refusal, quotes_a_secret};
 use crate::item::{Facts, Item, Todo};
 use crate::member::Member;
-use crate::object::{as_json, is_written_by_others, prepared, state_of};
+use crate::object::{as_json, is_written_by_others, prepared, probe_name, state_of};
 use crate::waves::wave;
 
 impl Member {
@@ -157,8 +156,7 @@ impl Member {
         refused: ApiError,
     ) -> Refusal {
         let mut probe = application.object.clone();
-        let digest = Digest::of_bytes(application.id.name.as_bytes()).to_string();
-        probe.metadata.name = Some(format!("windlass-{}", &digest[..16]));
+        probe.metadata.name = Some(probe_name(application.id));
         if self
             .writer
             .check_create_dyn(application.kind, &probe)
@@ -179,11 +177,12 @@ impl Member {
 }
 
 /// The permit to delete an object whose immutable field differs. Somebody must have replaced the hub's object since
-/// this one was applied.
+/// this one was applied. Jobs have their own rules ([`crate::replace_jobs`]).
 async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Option<Permit> {
     let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
     let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
-    let is_replaced = entry.uid == live.metadata.uid
+    let is_replaced = !is_job(item.id())
+        && entry.uid == live.metadata.uid
         && *applied != source.uid
         && demand.is_replaced(item.id(), applied).await;
     let (object, cause) = (as_json(live), is_replaced.then_some(Cause::Replaced));

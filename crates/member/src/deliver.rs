@@ -197,6 +197,7 @@ impl Member {
             return Ok(refused);
         }
         self.write_ahead(&items, &mut facts).await?;
+        self.replace_jobs(&mut items, &facts).await?;
         self.apply_waves(&mut items, &facts).await?;
         self.share(&mut items, &facts).await?;
         self.rule_out_outage(&mut items).await?;

@@ -5,14 +5,17 @@
 //! that is missing then counts as finished, unless the hub saw that it was deleted before its end. A finalizer would
 //! be exact, but would keep Jobs on a cluster whose hub no longer exists.
 //!
-//! The record is the entry's digest: `DIGEST/Started` or `DIGEST/Failed`. A field of its own would be dropped by
-//! clusters that have an older CustomResourceDefinition of AppliedWork.
+//! The record is the entry's digest: `DIGEST/TEMPLATE/Started` or `DIGEST/TEMPLATE/Failed`, with the digests of the
+//! manifest and its Pod template. A field of its own would be dropped by clusters that have an older
+//! CustomResourceDefinition of AppliedWork.
 
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_render::availability::{Availability, holds};
+use windlass_render::deletion::is_job;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::digest::Digest;
 
 const TTL: &str = "/spec/ttlSecondsAfterFinished";
 
@@ -42,17 +45,19 @@ impl JobState {
         } else {
             "Started"
         };
-        format!("{}/{state}", manifest.digest)
+        format!("{}/{}/{state}", manifest.digest, template(manifest))
     }
 
-    /// How a missing Job has ended according to its entry; none if this manifest has never started.
+    /// How a missing Job has ended according to its entry; none if it must run. A completed Job runs again with another
+    /// template, and a failed one with any change.
     pub fn recorded(entry: &AppliedResourceMeta, manifest: &Manifest) -> Option<Self> {
-        let record = entry.digest.as_deref()?;
-        let (digest, state) = match record.split_once('/') {
-            Some((digest, "Failed")) => (digest, Self::Failed),
-            Some((digest, "Started")) => (digest, Self::Finished),
-            // Earlier versions recorded only the digest.
-            None if has_ttl(&manifest.id, &manifest.object) => (record, Self::Finished),
+        let parts: Vec<&str> = entry.digest.as_deref()?.split('/').collect();
+        let (digest, state) = match parts[..] {
+            [_, ran, "Started"] => return template(manifest).is(ran).then_some(Self::Finished),
+            [digest, .., "Failed"] => (digest, Self::Failed),
+            // Earlier versions recorded no template, or only the digest.
+            [digest, "Started"] => (digest, Self::Finished),
+            [digest] if has_ttl(&manifest.id, &manifest.object) => (digest, Self::Finished),
             _ => return None,
         };
         manifest.digest.is(digest).then_some(state)
@@ -69,8 +74,12 @@ impl JobState {
     }
 }
 
+fn template(manifest: &Manifest) -> Digest {
+    Digest::of_json(&manifest.object["spec"]["template"])
+}
+
 fn has_ttl(id: &ManifestId, object: &Value) -> bool {
-    id.group == "batch" && id.kind == "Job" && object.pointer(TTL).is_some_and(Value::is_number)
+    is_job(id) && object.pointer(TTL).is_some_and(Value::is_number)
 }
 
 #[cfg(test)]
@@ -81,18 +90,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_counts_only_for_its_manifest() {
-        let job = |ttl: Option<u8>| {
+    fn a_record_counts_only_for_what_has_run() {
+        let job = |ttl: Option<u8>, template: &str| {
             Manifest::of_snapshot(
-                json!({"apiVersion": "batch/v1", "kind": "Job", "spec": {"ttlSecondsAfterFinished": ttl}}),
+                json!({"apiVersion": "batch/v1", "kind": "Job", "spec": {"ttlSecondsAfterFinished": ttl, "template": template}}),
             )
         };
-        let (once, changed, without_ttl) = (job(Some(0)), job(Some(1)), job(None));
+        let (once, changed, without_ttl) = (job(Some(0), "a"), job(Some(0), "b"), job(None, "a"));
+        let same_template = job(Some(1), "a");
+        let earlier = |state: &str| Some(format!("{}/{state}", once.digest));
         for (digest, manifest, expected) in [
             (None, &once, None),
             (Some(Unfinished.record(&once)), &once, Some(Finished)),
             (Some(Failed.record(&once)), &once, Some(Failed)),
             (Some(Finished.record(&once)), &changed, None),
+            (Some(Finished.record(&once)), &same_template, Some(Finished)),
+            (Some(Failed.record(&once)), &same_template, None),
+            (earlier("Started"), &once, Some(Finished)),
+            (earlier("Failed"), &once, Some(Failed)),
+            (earlier("Started"), &changed, None),
             (Some(once.digest.to_string()), &once, Some(Finished)),
             (Some(without_ttl.digest.to_string()), &without_ttl, None),
             // A webhook on the cluster has added the TTL.

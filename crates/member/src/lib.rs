@@ -23,7 +23,7 @@
 //! | `causes` | why workloads are not available |
 //! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `resolve`, `inspect`, `drift`, `apply`, `share`, `prune` | one pass |
+//! | [`deliver`], `resolve`, `inspect`, `drift`, `replace_jobs`, `apply`, `share`, `prune` | one pass |
 //! | `report_diff`, [`preview`] | passes that write nothing |
 //! | [`remove`], [`contents`] | removal, and what blocks it |
 //! | [`demand`], `hand_over` | what other placements want, and how they get it |
@@ -72,6 +72,7 @@ pub mod regroup;
 pub mod release;
 pub mod remove;
 mod remove_work;
+mod replace_jobs;
 pub mod report;
 mod report_diff;
 mod resolve;

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::labels;
 use windlass_api::work::AppliedWork;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::digest::Digest;
 
 /// Field manager of every write on a member. KubeFleet's agents use the same one, so the hub still owns what they
 /// have applied.
@@ -88,6 +89,12 @@ pub fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject
         owner: Some(owner_reference(work)),
     };
     marked(&manifest.object, &marks)
+}
+
+/// The name for a dry run that creates an object's successor while the object exists.
+pub(crate) fn probe_name(id: &ManifestId) -> String {
+    let digest = Digest::of_bytes(id.name.as_bytes()).to_string();
+    format!("windlass-{}", &digest[..16])
 }
 
 /// The marks that an object gets before it is sent.

@@ -5,7 +5,7 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
-use windlass_render::availability::Availability;
+use windlass_render::availability::{Availability, has_earlier_pods};
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 
@@ -103,11 +103,16 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
     let has_drifted = |item: &Item<'_>| {
         is_workload(item.id()) && item.problem.is_none() && item.outcome().problem.is_some()
     };
+    // So may the Pods that OnDelete or a partition leaves.
+    let is_mixed = |item: &Item<'_>| {
+        let live = item.live.as_deref();
+        live.is_some_and(|live| has_earlier_pods(item.id(), live))
+    };
     if items.iter().any(is_refused) {
         Rollout::Applying
     } else if items
         .iter()
-        .any(|item| is_unavailable(item) || has_drifted(item))
+        .any(|item| is_unavailable(item) || has_drifted(item) || is_mixed(item))
     {
         Rollout::Applied
     } else {

@@ -17,7 +17,7 @@ use serde_json::Value;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::availability::assess;
+use windlass_render::availability::{assess, has_earlier_pods};
 use windlass_render::cause::Workload;
 use windlass_render::deletion::is_container;
 use windlass_render::manifest::ManifestId;
@@ -63,7 +63,9 @@ impl Scope {
             selector: format!("{}={}", labels::PLACED, labels::PLACED_VALUE),
             owners: Arc::new(|object| works_of(object).map(str::to_owned).collect()),
             stands_otherwise: |id, was, is| {
-                assess(id, was) != assess(id, is) || Workload::of(id, was) != Workload::of(id, is)
+                assess(id, was) != assess(id, is)
+                    || Workload::of(id, was) != Workload::of(id, is)
+                    || has_earlier_pods(id, was) != has_earlier_pods(id, is)
             },
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! | the object | available |
 //! |---|---|
-//! | a kind with rules in KubeFleet's API, in version v1 | according to these rules |
+//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are, and its strategy updates no more |
+//! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
 //! | a custom resource whose own status counts ([`health::is_tracked`]), Current | yes; marked if its spec requests that nothing runs |
 //! | InProgress, or being deleted | not yet |
 //! | Failed | no, it failed |
@@ -201,6 +202,25 @@ fn replica_set(live: &DynamicObject) -> Availability {
     refused(live).map_or(Availability::NotTrackable, Availability::NotYet)
 }
 
+/// Whether a workload updates its Pods only when somebody deletes them.
+pub(crate) fn updates_on_delete(live: &DynamicObject) -> bool {
+    live.data["spec"]["updateStrategy"]["type"] == "OnDelete"
+}
+
+/// Whether a StatefulSet or DaemonSet has Pods of an earlier version. Its strategy may leave them while it is available.
+#[must_use]
+pub fn has_earlier_pods(id: &ManifestId, live: &DynamicObject) -> bool {
+    let (all, updated) = match (id.group.as_str(), id.kind.as_str()) {
+        ("apps", "StatefulSet") => ("/status/replicas", "/status/updatedReplicas"),
+        ("apps", "DaemonSet") => (
+            "/status/currentNumberScheduled",
+            "/status/updatedNumberScheduled",
+        ),
+        _ => return false,
+    };
+    number(live, updated) < number(live, all)
+}
+
 fn stateful_set(live: &DynamicObject) -> Availability {
     if !is_observed(live) {
         return not_observed();
@@ -210,20 +230,18 @@ fn stateful_set(live: &DynamicObject) -> Availability {
         .pointer("/spec/replicas")
         .and_then(Value::as_i64)
         .unwrap_or(1);
+    let updated = number(live, "/status/updatedReplicas");
+    let is_settled = match number(live, "/spec/updateStrategy/rollingUpdate/partition") {
+        _ if updates_on_delete(live) => true,
+        0 => {
+            let status = &live.data["status"];
+            number(live, "/status/currentReplicas") == updated
+                && status["currentRevision"] == status["updateRevision"]
+        }
+        partition => updated >= wanted.saturating_sub(partition),
+    };
     let available = number(live, "/status/availableReplicas");
-    let settled = number(live, "/status/currentReplicas")
-        == number(live, "/status/updatedReplicas")
-        && live.data.pointer("/status/currentRevision")
-            == live.data.pointer("/status/updateRevision");
-    verdict(available == wanted && settled, || {
-        let update = if settled {
-            ""
-        } else {
-            ", and its update is in progress"
-        };
-        let replicas = text::part_are(available, wanted, "replica");
-        format!("{replicas} available{update}{EVENTS}")
-    })
+    pods(available, wanted, "replica", is_settled)
 }
 
 fn daemon_set(live: &DynamicObject) -> Availability {
@@ -234,11 +252,22 @@ fn daemon_set(live: &DynamicObject) -> Availability {
         number(live, "/status/numberAvailable"),
         number(live, "/status/desiredNumberScheduled"),
     );
-    let updated = number(live, "/status/currentNumberScheduled")
-        == number(live, "/status/updatedNumberScheduled");
-    verdict(available == wanted && updated, || {
-        let pods = text::part_are(available, wanted, "pod");
-        format!("{pods} available{EVENTS}")
+    let is_settled = updates_on_delete(live)
+        || number(live, "/status/currentNumberScheduled")
+            == number(live, "/status/updatedNumberScheduled");
+    pods(available, wanted, "pod", is_settled)
+}
+
+/// `is_settled`: the workload's strategy has no more Pods to update.
+fn pods(available: i64, wanted: i64, noun: &str, is_settled: bool) -> Availability {
+    verdict(available == wanted && is_settled, || {
+        let update = if is_settled {
+            ""
+        } else {
+            ", and its update is in progress"
+        };
+        let part = text::part_are(available, wanted, noun);
+        format!("{part} available{update}{EVENTS}")
     })
 }
 

@@ -365,3 +365,60 @@ fn the_rest() {
         Availability::Failed("m".into())
     );
 }
+
+#[test]
+fn a_stateful_set_is_available_when_its_strategy_has_nothing_left_to_do() {
+    let on_delete = json!({"type": "OnDelete"});
+    let partition = |at: i64| json!({"type": "RollingUpdate", "rollingUpdate": {"partition": at}});
+    // Of three replicas. The controller keeps the old currentRevision in all of these cases.
+    for (strategy, observed, available, updated, expected) in [
+        (on_delete.clone(), 2, 3, 0, true),
+        (on_delete.clone(), 2, 3, 1, true),
+        (on_delete.clone(), 2, 3, 3, true),
+        (on_delete.clone(), 2, 2, 1, false),
+        (on_delete, 1, 3, 0, false),
+        (partition(1), 2, 3, 2, true),
+        (partition(1), 2, 3, 3, true),
+        (partition(1), 2, 3, 1, false),
+        (partition(1), 2, 2, 2, false),
+        (partition(1), 1, 3, 2, false),
+        (partition(3), 2, 3, 0, true),
+        (partition(9), 2, 3, 0, true),
+        (partition(0), 2, 3, 2, false),
+        (json!(null), 2, 3, 2, false),
+    ] {
+        let live = json!({"metadata": {"generation": 2}, "spec": {"replicas": 3, "updateStrategy": strategy},
+            "status": {"observedGeneration": observed, "replicas": 3, "availableReplicas": available,
+                       "updatedReplicas": updated, "currentReplicas": 3 - updated,
+                       "currentRevision": "old", "updateRevision": "new"}});
+        let id = id("apps", "StatefulSet");
+        assert_eq!(
+            judge(&id, &live) == Availability::Available,
+            expected,
+            "{live}"
+        );
+        let live = serde_json::from_value(live).unwrap();
+        assert_eq!(has_earlier_pods(&id, &live), updated < 3);
+    }
+}
+
+#[test]
+fn a_daemon_set_is_available_when_its_strategy_has_nothing_left_to_do() {
+    let not_yet = |why: &str| Availability::NotYet(format!("{why}{EVENTS}"));
+    let updating = "2 of 2 pods are available, and its update is in progress";
+    for (strategy, available, updated, expected) in [
+        ("OnDelete", 2, 0, Availability::Available),
+        ("OnDelete", 2, 2, Availability::Available),
+        ("OnDelete", 0, 1, not_yet("0 of 2 pods are available")),
+        ("RollingUpdate", 2, 2, Availability::Available),
+        ("RollingUpdate", 2, 1, not_yet(updating)),
+    ] {
+        let live = json!({"metadata": {"generation": 2}, "spec": {"updateStrategy": {"type": strategy}},
+            "status": {"observedGeneration": 2, "desiredNumberScheduled": 2, "currentNumberScheduled": 2,
+                       "numberAvailable": available, "updatedNumberScheduled": updated}});
+        let id = id("apps", "DaemonSet");
+        assert_eq!(judge(&id, &live), expected, "{live}");
+        let live = serde_json::from_value(live).unwrap();
+        assert_eq!(has_earlier_pods(&id, &live), updated < 2);
+    }
+}

@@ -6,8 +6,9 @@
 //! | the object | verdict |
 //! |---|---|
 //! | nobody asked for its deletion | release |
-//! | was created anew on the hub, but holds data, is kept, was adopted, or is protected | hold |
-//! | was created anew on the hub | delete |
+//! | must be replaced, but holds data, is kept, was adopted, or is protected (a Job: from everything) | hold |
+//! | must be replaced, but is a Job that has not finished | hold |
+//! | must be replaced | delete |
 //! | is still wanted by its own placement | hold |
 //! | is wanted by another placement, and is not being deleted | hand over |
 //! | was adopted, has an annotation that keeps it, or is needed by the hub | release |
@@ -38,7 +39,8 @@ use crate::manifest::{ManifestId, is_own};
 pub enum Cause {
     /// Somebody deleted it on the hub, or took it out of a selector, envelope or chart.
     Removed,
-    /// Somebody deleted it on the hub, and created it with another value in an immutable field.
+    /// Somebody deleted it on the hub, and created it with another value in an immutable field. Or it is a Job, and
+    /// its Pod template has changed.
     Replaced,
     /// An override of type Delete applies to it.
     Override,
@@ -64,7 +66,7 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Removed => "it was deleted on the hub, or is no longer selected",
-            Self::Replaced => "it was created anew on the hub, and an immutable field differs",
+            Self::Replaced => "a new object replaces it, because an immutable field differs",
             Self::Override => "an override of type Delete applies to it",
             Self::PlacementDeleted => "its placement was deleted",
             Self::Deselected => "the policy no longer selects the cluster",
@@ -163,7 +165,7 @@ pub struct Case<'a> {
     pub holds_data: bool,
     /// Its deletion has begun.
     pub is_terminating: bool,
-    /// Objects that depend on it are not deleted yet.
+    /// Objects that depend on it are not deleted yet. For a Job that must be replaced: its Pods have not finished.
     pub has_dependents: bool,
     /// Its other owner.
     pub co_owner: CoOwner,
@@ -303,7 +305,9 @@ impl Hold {
             ),
             Self::NotApplied => format!("{id}, which stays until the new version is applied"),
             Self::NotAvailable => {
-                format!("{id}, which stays until the workloads of the new version are available")
+                format!(
+                    "{id}, which stays until the workloads of the new version are available and updated"
+                )
             }
             Self::Dependents => format!("{id}, which is deleted after the objects that need it"),
             Self::Placed(what) => format!(
@@ -342,9 +346,15 @@ pub fn decide(case: &Case<'_>) -> Verdict {
 }
 
 fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
-    let stays =
-        case.holds_data || case.is_kept || case.is_adopted || case.protection != Protection::Off;
-    stays.then_some(Verdict::Hold(Hold::Immutable))
+    // A Job gets a new template without a deletion on the hub.
+    let is_protected = match is_job(case.id) {
+        true => case.protection == Protection::All,
+        false => case.protection != Protection::Off,
+    };
+    if case.holds_data || case.is_kept || case.is_adopted || is_protected {
+        return Some(Verdict::Hold(Hold::Immutable));
+    }
+    (is_job(case.id) && case.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
 }
 
 /// The verdict if somebody still has a use for the object. It does not wait for the rollout: otherwise two placements
@@ -449,6 +459,12 @@ pub fn is_container(id: &ManifestId) -> bool {
         (id.group.as_str(), id.kind.as_str()),
         ("", "Namespace") | ("apiextensions.k8s.io", "CustomResourceDefinition")
     )
+}
+
+/// Whether an object is a Job.
+#[must_use]
+pub fn is_job(id: &ManifestId) -> bool {
+    id.group == "batch" && id.kind == "Job"
 }
 
 /// Whether the Pods of an earlier version may still need an object.

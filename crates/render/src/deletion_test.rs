@@ -223,3 +223,24 @@ fn an_object_of_others_is_not_deleted() {
     let adopted = verdict(&config, Cause::Removed, &[], |case| case.is_adopted = true);
     assert_eq!(adopted, "Release");
 }
+
+#[test]
+fn only_a_finished_job_of_the_placement_is_replaced() {
+    type Change = fn(&mut Case<'_>);
+    let rows: [(Change, &str); 6] = [
+        (|_| (), "Delete"),
+        (|case| case.protection = Protection::On, "Delete"),
+        (|case| case.has_dependents = true, "Dependents"),
+        (|case| case.protection = Protection::All, "Immutable"),
+        (|case| case.is_kept = true, "Immutable"),
+        (|case| case.is_adopted = true, "Immutable"),
+    ];
+    let job = manifest("batch/v1", "Job");
+    for (at, (change, expected)) in rows.into_iter().enumerate() {
+        assert_eq!(
+            verdict(&job, Cause::Replaced, &[], change),
+            expected,
+            "{at}"
+        );
+    }
+}

@@ -8,6 +8,7 @@ mod kept;
 mod matrix;
 mod page;
 mod reports;
+mod strategies;
 
 use windlass_tests::{Fleet, Group, scenarios};
 
@@ -28,6 +29,7 @@ pub(crate) fn tests() -> Vec<Group> {
             ignored::ignored_fields_are_left_to_the_cluster,
             ignored::an_autoscaler_causes_no_drift,
             jobs::a_job_runs_once,
+            strategies::a_workload_is_available_when_its_strategy_is_done,
             reports::a_restart_keeps_the_times_and_then_rests after [long_lists_are_cut, an_undone_rollout_is_drift],
             agent::drift_from_the_time_of_an_agent_stays,
             matrix::the_hub_follows_every_strategy,

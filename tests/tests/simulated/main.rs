@@ -16,6 +16,7 @@ mod evictions;
 mod fleet;
 mod fleets;
 mod health;
+mod jobs;
 mod lifecycle;
 mod member;
 mod messages;
@@ -44,6 +45,7 @@ fn main() -> std::process::ExitCode {
         evictions::tests(),
         fleet::tests(),
         health::tests(),
+        jobs::tests(),
         lifecycle::tests(),
         member::tests(),
         messages::tests(),

@@ -17,7 +17,8 @@ fn set_up() -> Fleet {
     fleets::joined("messages", &["member-1"])
 }
 
-/// A placement of a Job whose Pod template is longer than any message.
+/// A placement of a Job whose Pod template is longer than any message. An annotation keeps the Job from being
+/// replaced.
 fn job(name: &str, version: u8) -> String {
     let script = "echo a; ".repeat(500);
     format!(
@@ -31,7 +32,7 @@ data:
   job.yaml:
     apiVersion: batch/v1
     kind: Job
-    metadata: {{name: migrate, namespace: {name}}}
+    metadata: {{name: migrate, namespace: {name}, annotations: {{windlass.dev/keep: 'true'}}}}
     spec:
       template:
         spec:

@@ -22,7 +22,7 @@ use windlass_plan::identifier::identifier_of;
 use windlass_plan::placement::protection::level;
 use windlass_render::deletion::{
     Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
-    is_kept,
+    is_job, is_kept,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -234,7 +234,7 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
         (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, case))),
         _ => (Action::Delete, None),
     };
-    let (cause, why) = words(dropped.cause);
+    let (cause, why) = words(dropped.cause, case.id);
     Effect {
         action,
         cause,
@@ -251,8 +251,12 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
 }
 
 /// A cause for programs, and for people.
-fn words(cause: Cause) -> (&'static str, String) {
+fn words(cause: Cause, id: &ManifestId) -> (&'static str, String) {
     let name = match cause {
+        Cause::Replaced if is_job(id) => {
+            let why = "its Pod template changes, which takes a new Job once this one has finished";
+            return ("replaced", why.to_owned());
+        }
         Cause::Replaced => {
             // Only the cluster knows all immutable fields.
             let why = "it was created anew on the hub, and an immutable field may differ";

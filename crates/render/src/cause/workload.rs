@@ -3,7 +3,9 @@
 use kube_core::DynamicObject;
 use serde_json::Value;
 
-use crate::availability::{Availability, assess, condition, holds, is_observed, number, refused};
+use crate::availability::{
+    Availability, assess, condition, holds, is_observed, number, refused, updates_on_delete,
+};
 use crate::manifest::ManifestId;
 
 /// Whether a workload's Pods are worth a request.
@@ -58,10 +60,16 @@ impl Workload {
                 let lacks_pods = count("/status/replicas") < count("/spec/replicas");
                 (Kind::StatefulSet { revision }, lacks_pods)
             }
-            ("apps", "DaemonSet") => (
-                Kind::DaemonSet,
-                count("/status/updatedNumberScheduled") < count("/status/desiredNumberScheduled"),
-            ),
+            ("apps", "DaemonSet") => {
+                let created = match updates_on_delete(live) {
+                    true => count("/status/currentNumberScheduled"),
+                    false => count("/status/updatedNumberScheduled"),
+                };
+                (
+                    Kind::DaemonSet,
+                    created < count("/status/desiredNumberScheduled"),
+                )
+            }
             ("batch", "Job") => (Kind::Job, count("/status/active") < wanted_by_job(live)),
             _ => return None,
         };

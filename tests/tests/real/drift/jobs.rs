@@ -66,6 +66,8 @@ pub fn a_job_runs_once(fleet: &mut Fleet) {
     app.expect(&failed);
     assert_eq!(prints(fleet, "windlass diff jobs", 0, &[]), "");
 
+    // A new label repeats only the Job that has failed.
+    job(app, "completes", "2");
     job(app, "fails", "2");
     app.expect(&["Available True"]);
     assert_eq!(app.get("jobs", NAMES), "fails");

@@ -12,6 +12,7 @@ use windlass_api::placement::LeftoverResourcePlacement;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_plan::binding_status::kept::has_other_placement;
+use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::id_of;
 use windlass_plan::overrides::permission::{self, Effect};
@@ -20,7 +21,7 @@ use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::plan;
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::render;
-use windlass_render::deletion::Cause;
+use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
@@ -84,7 +85,10 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         let had: Vec<_> = versions
             .map(|content| (content, delivered(live, member, binding, content)))
             .collect();
-        let loss = loss(binding, &had, change, earlier);
+        let mut loss = loss(binding, &had, change, earlier);
+        // An agent replaces no Job.
+        let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
+        loss.dropped.retain(|one| is_push(member) || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty()).then_some(loss));
     }
     (losses, unknown)
@@ -301,13 +305,17 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Whether the hub's object was created anew with other content, which the cluster may refuse as an update.
+    /// Whether the hub's object was created anew with other content, which the cluster may refuse as an update. For
+    /// a Job, only its template counts.
     /// `stored` is the earlier version before overrides, and `had` the same after them.
     fn replaces(&self, stored: &Manifest, had: &Manifest) -> bool {
         let id = identity(&stored.id);
         let (Some(selected), Some(target)) = (self.selected.get(&id), self.target.get(&id)) else {
             return false;
         };
+        if is_job(&had.id) {
+            return had.object["spec"]["template"] != target.object["spec"]["template"];
+        }
         let sources = stored.source.as_ref().zip(selected.source.as_ref());
         sources.is_some_and(|(old, new)| old.uid != new.uid)
             && stored.digest != selected.digest

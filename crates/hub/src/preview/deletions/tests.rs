@@ -20,6 +20,7 @@ use super::*;
 fn object(kind: &str, name: &str) -> Value {
     let version = match kind {
         "StatefulSet" | "Deployment" => "apps/v1",
+        "Job" => "batch/v1",
         _ => "v1",
     };
     let namespace = (kind != "Namespace").then_some("web");
@@ -314,6 +315,31 @@ fn only_a_new_object_with_another_immutable_field_is_recreated() {
     ] {
         let mut scene = Scene::of(&[old]);
         scene.select(&[new], uid);
+        assert_eq!(scene.lines(), Vec::from_iter(expected));
+    }
+}
+
+#[test]
+fn a_job_is_recreated_for_a_new_template_unless_an_agent_applies_it() {
+    let job = |template: &str, completions: u8| {
+        let spec = json!({"template": template, "completions": completions});
+        with(object("Job", "j"), "spec", spec)
+    };
+    for (new, uid, delivery_to_b, expected) in [
+        (
+            job("y", 1),
+            "first",
+            "push",
+            Some("recreate j a,b replaced"),
+        ),
+        (job("y", 1), "first", "pull", Some("recreate j a replaced")),
+        (job("x", 2), "second", "push", None),
+    ] {
+        let mut scene = Scene::of(&[job("x", 1)]);
+        scene.select(&[new], uid);
+        let b = Arc::make_mut(&mut scene.live.picture.clusters[1]);
+        b.annotations_mut()
+            .insert(labels::DELIVERY.into(), delivery_to_b.into());
         assert_eq!(scene.lines(), Vec::from_iter(expected));
     }
 }
