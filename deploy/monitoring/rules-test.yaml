@@ -109,7 +109,7 @@ tests:
       - alertname: WindlassClusterLagging
         eval_time: 2h
         exp_alerts:
-          - exp_labels: {severity: info, cluster: east}
+          - exp_labels: {severity: warning, cluster: east}
             exp_annotations:
               summary: Cluster east has been behind for an hour.
               runbook_url: docs/monitoring.md#windlassclusterlagging
@@ -173,7 +173,7 @@ tests:
       - alertname: WindlassUpdateRunWaiting
         eval_time: 2h
         exp_alerts:
-          - exp_labels: {severity: info, placement: web, run: web-1}
+          - exp_labels: {severity: warning, placement: web, run: web-1}
             exp_annotations:
               summary: Update run web-1 has been waiting for more than a day.
               runbook_url: docs/monitoring.md#windlassupdaterunwaiting

@@ -1,5 +1,6 @@
 # Each alert needs a section in docs/monitoring.md and two cases in rules-test.yaml.
 # Expressions drop the Pod's labels, so that a new leader doesn't restart an alert.
+# No alert has the severity info, because kube-prometheus mutes such alerts.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -12,6 +13,15 @@ spec:
       rules:
         - record: cluster:windlass_member_healthy:max
           expr: max by (cluster) (windlass_member_healthy)
+        # The dashboard reads the label member, because Thanos replaces cluster with an external label of that name.
+        - record: member:windlass_member_healthy:max
+          expr: max by (member) (label_replace(windlass_member_healthy, "member", "$1", "cluster", "(.*)"))
+        - record: member:windlass_cluster_failed_placements:max
+          expr: max by (member) (label_replace(windlass_cluster_failed_placements, "member", "$1", "cluster", "(.*)"))
+        - record: member:windlass_cluster_lagging_placements:max
+          expr: max by (member) (label_replace(windlass_cluster_lagging_placements, "member", "$1", "cluster", "(.*)"))
+        - record: placement_member_condition:windlass_failing:max
+          expr: max by (placement, member, condition) (label_replace(windlass_failing, "member", "$1", "cluster", "(.*)"))
         - record: placement_index:windlass_placement_clusters_by_index:max
           expr: max by (placement, index) (windlass_placement_clusters_by_index)
         - record: actor:windlass_reconciles:rate5m
@@ -67,7 +77,7 @@ spec:
         - alert: WindlassClusterLagging
           expr: max by (cluster) (windlass_cluster_lagging_placements) > 0
           for: 1h
-          labels: {severity: info}
+          labels: {severity: warning}
           annotations:
             summary: Cluster {{ $labels.cluster }} has been behind for an hour.
             runbook_url: docs/monitoring.md#windlassclusterlagging
@@ -95,7 +105,7 @@ spec:
         - alert: WindlassUpdateRunWaiting
           expr: time() - max by (placement, run) (windlass_update_run_waiting_since_timestamp_seconds) > 86400
           for: 5m
-          labels: {severity: info}
+          labels: {severity: warning}
           annotations:
             summary: Update run {{ $labels.run }} has been waiting for more than a day.
             runbook_url: docs/monitoring.md#windlassupdaterunwaiting

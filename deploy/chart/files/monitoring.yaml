@@ -29,7 +29,7 @@ data:
             "label": "Cluster",
             "type": "query",
             "datasource": {"type": "prometheus", "uid": "${datasource}"},
-            "query": "label_values(windlass_member_healthy, cluster)",
+            "query": "label_values(member:windlass_member_healthy:max, member)",
             "refresh": 2,
             "multi": true,
             "includeAll": true,
@@ -47,7 +47,7 @@ data:
           "gridPos": {"x": 0, "y": 1, "w": 6, "h": 4},
           "datasource": {"type": "prometheus", "uid": "${datasource}"},
           "targets": [
-            {"refId": "A", "expr": "sum(cluster:windlass_member_healthy:max{cluster=~\"$cluster\"})", "instant": true}
+            {"refId": "A", "expr": "sum(member:windlass_member_healthy:max{member=~\"$cluster\"})", "instant": true}
           ],
           "fieldConfig": {
             "defaults": {
@@ -66,7 +66,7 @@ data:
           "gridPos": {"x": 6, "y": 1, "w": 6, "h": 4},
           "datasource": {"type": "prometheus", "uid": "${datasource}"},
           "targets": [
-            {"refId": "A", "expr": "sum(1 - cluster:windlass_member_healthy:max{cluster=~\"$cluster\"})", "instant": true}
+            {"refId": "A", "expr": "sum(1 - member:windlass_member_healthy:max{member=~\"$cluster\"})", "instant": true}
           ],
           "fieldConfig": {
             "defaults": {
@@ -90,7 +90,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum(max by (cluster) (windlass_cluster_failed_placements{cluster=~\"$cluster\"}) > bool 0)",
+              "expr": "sum(max by (member) (member:windlass_cluster_failed_placements:max{member=~\"$cluster\"}) > bool 0)",
               "instant": true
             }
           ],
@@ -116,7 +116,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum(max by (cluster) (windlass_cluster_lagging_placements{cluster=~\"$cluster\"}) > bool 0)",
+              "expr": "sum(max by (member) (member:windlass_cluster_lagging_placements:max{member=~\"$cluster\"}) > bool 0)",
               "instant": true
             }
           ],
@@ -139,7 +139,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "cluster:windlass_member_healthy:max{cluster=~\"$cluster\"} == 0",
+              "expr": "member:windlass_member_healthy:max{member=~\"$cluster\"} == 0",
               "instant": true,
               "format": "table"
             }
@@ -158,8 +158,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "topk(10, max by (cluster) (windlass_cluster_failed_placements{cluster=~\"$cluster\"}))",
-              "legendFormat": "{{cluster}}"
+              "expr": "topk(10, max by (member) (member:windlass_cluster_failed_placements:max{member=~\"$cluster\"}))",
+              "legendFormat": "{{member}}"
             }
           ],
           "fieldConfig": {"defaults": {"unit": "short", "decimals": 0, "min": 0}, "overrides": []}
@@ -173,8 +173,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "topk(10, max by (cluster) (windlass_cluster_lagging_placements{cluster=~\"$cluster\"}))",
-              "legendFormat": "{{cluster}}"
+              "expr": "topk(10, max by (member) (member:windlass_cluster_lagging_placements:max{member=~\"$cluster\"}))",
+              "legendFormat": "{{member}}"
             }
           ],
           "fieldConfig": {"defaults": {"unit": "short", "decimals": 0, "min": 0}, "overrides": []}
@@ -280,7 +280,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "max by (placement, cluster, condition) (windlass_failing{placement=~\"$placement\", cluster=~\"$cluster\"})",
+              "expr": "max by (placement, member, condition) (placement_member_condition:windlass_failing:max{placement=~\"$placement\", member=~\"$cluster\"})",
               "instant": true,
               "format": "table"
             }
@@ -502,6 +502,18 @@ spec:
     rules:
     - expr: max by (cluster) (windlass_member_healthy)
       record: cluster:windlass_member_healthy:max
+    - expr: max by (member) (label_replace(windlass_member_healthy, "member", "$1",
+        "cluster", "(.*)"))
+      record: member:windlass_member_healthy:max
+    - expr: max by (member) (label_replace(windlass_cluster_failed_placements, "member",
+        "$1", "cluster", "(.*)"))
+      record: member:windlass_cluster_failed_placements:max
+    - expr: max by (member) (label_replace(windlass_cluster_lagging_placements, "member",
+        "$1", "cluster", "(.*)"))
+      record: member:windlass_cluster_lagging_placements:max
+    - expr: max by (placement, member, condition) (label_replace(windlass_failing,
+        "member", "$1", "cluster", "(.*)"))
+      record: placement_member_condition:windlass_failing:max
     - expr: max by (placement, index) (windlass_placement_clusters_by_index)
       record: placement_index:windlass_placement_clusters_by_index:max
     - expr: sum by (actor) (rate(windlass_reconcile_duration_seconds_count[5m]))
@@ -571,7 +583,7 @@ spec:
       expr: max by (cluster) (windlass_cluster_lagging_placements) > 0
       for: 1h
       labels:
-        severity: info
+        severity: warning
     - alert: WindlassPlacementFailing
       annotations:
         runbook_url: docs/monitoring.md#windlassplacementfailing
@@ -606,7 +618,7 @@ spec:
         > 86400
       for: 5m
       labels:
-        severity: info
+        severity: warning
     - alert: WindlassEvictionWaiting
       annotations:
         runbook_url: docs/monitoring.md#windlassevictionwaiting
