@@ -94,6 +94,8 @@ pub fn router(app: App) -> Router {
         .route("/sign-out", post(sign_out))
         .fallback(get(show).post(submit))
         .layer(middleware::from_fn_with_state(app.clone(), guarded))
+        // This route comes after the guard, because load balancers send the Pod's address as the host.
+        .route("/healthz", get("ok\n"))
         .with_state(app)
 }
 

@@ -74,6 +74,10 @@ pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
             .ends_with("HttpOnly; SameSite=Lax; Secure")
     );
     assert_eq!(bed.served.get("/", &[("host", "other.example.com")]).0, 421);
+    // A load balancer has no token, and sends the Pod's address as the host.
+    let balancer = [("host", "10.1.2.3:8082")];
+    assert_eq!(bed.served.get("/healthz", &balancer), (200, "ok\n".into()));
+    assert_eq!(bed.served.get("/healthz/other", &balancer).0, 421);
     assert_eq!(
         bed.served
             .post("/sign-in", &[("cookie", "windlass-visitor=1")], "token=a")
