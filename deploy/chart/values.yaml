@@ -64,8 +64,11 @@ guardRails:
   validationActions: [Deny]
   # Policies to leave out, such as windlass-workloads.
   omit: []
-  # Namespaces that may run Pods on the hub cluster, in addition to fleet-* and kube-*.
+  # Names or prefixes of namespaces that may run Pods on the hub cluster, such as [monitoring, "team-*"].
+  # Namespaces that existed before the installation may run them anyway.
   workloadNamespaces: []
+  # Block Pods in those older namespaces too, if a placement selects their workloads. Default: kubefleet.takeOver.
+  blockPlacedWorkloads: null
   # RBAC subjects that may bypass the policies against tampering. Cluster administrators always may.
   bypassSubjects: []
 
@@ -85,6 +88,8 @@ dashboard:
   port: 8082
   # Host names at which users reach it, such as that of your Ingress. localhost always works.
   hosts: []
+  # Annotations of the Service, for example to point a load balancer's health check at /healthz.
+  serviceAnnotations: {}
 
 # See docs/monitoring.md.
 monitoring:
@@ -100,6 +105,10 @@ monitoring:
   omitAlerts: []
   # The URL at which your team reads Windlass's docs folder. Runbook links start with it.
   docsUrl: docs
+
+hooks:
+  # Remove the hub's finalizers after uninstalling. Set this to false with Argo CD before 3.4 (docs/gitops.md).
+  uninstall: true
 
 # See docs/move-from-kubefleet.md.
 kubefleet:

@@ -1,5 +1,6 @@
-# Restricts the hub's own rights by name prefix, which RBAC can't do. The hub may delete only member namespaces. It may
-# grant rights to members' agents in those namespaces, and may grant no rights elsewhere.
+# Restricts the hub's own rights by name prefix, which RBAC can't do. The hub may change and delete only member
+# namespaces. It may grant rights to members' agents in those namespaces, and may grant no rights elsewhere. It may
+# create other namespaces, because Addons need them.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -26,8 +27,13 @@ spec:
         request.resource.resource == 'namespaces'
         ? (request.operation == 'DELETE' ? oldObject : object).metadata.name
         : request.?namespace.orValue('')
+    - name: isForAnAddon
+      expression: >-
+        request.resource.resource == 'namespaces' && request.operation == 'CREATE' &&
+        !['fleet-', 'kube-', 'windlass-'].exists(prefix, variables.place.startsWith(prefix)) &&
+        !object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()
   validations:
-    - expression: variables.place.startsWith('fleet-member-')
+    - expression: variables.place.startsWith('fleet-member-') || variables.isForAnAddon
       reason: Forbidden
       messageExpression: >-
         'the hub may not ' + request.operation + ' ' + request.resource.resource + ' of ' + variables.place +

@@ -30,7 +30,9 @@ patches:
           name: not-the-control-plane
           expression: >-
             !request.userInfo.username.startsWith('system:serviceaccount:kube-system:') &&
-            !(request.userInfo.username in ['system:kube-controller-manager', 'system:kube-scheduler', 'system:apiserver']) &&
+            !request.userInfo.username.startsWith('system:serviceaccount:openshift-infra:') &&
+            !(request.userInfo.username in ['system:kube-controller-manager', 'system:kube-scheduler', 'system:apiserver',
+            'system:cloud-controller-manager', 'system:controller:glbc', 'eks:fargate-scheduler']) &&
             !('system:nodes' in request.userInfo.?groups.orValue([]))
       - op: add
         path: /spec/matchConditions/-

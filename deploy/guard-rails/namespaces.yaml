@@ -1,4 +1,4 @@
-# Protects the fleet's namespaces, and the label that lets workloads run in a namespace.
+# Protects the fleet's namespaces, and the label that says whether workloads run in a namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,7 +16,8 @@ spec:
     - name: of-the-fleet-or-allowing-workloads
       expression: >-
         (request.operation == 'DELETE' ? oldObject : object).metadata.name.startsWith('fleet-') ||
-        (request.operation != 'DELETE' && object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue())
+        (request.operation != 'DELETE' && object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()) ||
+        (request.operation == 'UPDATE' && oldObject.metadata.?labels[?'windlass.dev/allow-workloads'].orValue('') == 'false')
   variables:
     - name: isOfTheFleet
       expression: "(request.operation == 'DELETE' ? oldObject : object).metadata.name.startsWith('fleet-')"

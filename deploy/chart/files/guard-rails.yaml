@@ -80,8 +80,10 @@ spec:
   - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
     name: not-the-hub
   - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
       && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
-      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
     name: not-the-control-plane
   - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
       request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
@@ -150,8 +152,10 @@ spec:
   - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
     name: not-the-hub
   - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
       && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
-      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
     name: not-the-control-plane
   - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
       request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
@@ -234,8 +238,10 @@ spec:
   - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
     name: not-the-hub
   - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
       && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
-      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
     name: not-the-control-plane
   - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
       request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
@@ -358,7 +364,7 @@ spec:
       - roles
       - rolebindings
   validations:
-  - expression: variables.place.startsWith('fleet-member-')
+  - expression: variables.place.startsWith('fleet-member-') || variables.isForAnAddon
     messageExpression: '''the hub may not '' + request.operation + '' '' + request.resource.resource
       + '' of '' + variables.place + '': it manages only member namespaces, fleet-member-*
       (docs/deploy.md, guard rails)'''
@@ -367,6 +373,10 @@ spec:
   - expression: 'request.resource.resource == ''namespaces'' ? (request.operation
       == ''DELETE'' ? oldObject : object).metadata.name : request.?namespace.orValue('''')'
     name: place
+  - expression: request.resource.resource == 'namespaces' && request.operation ==
+      'CREATE' && !['fleet-', 'kube-', 'windlass-'].exists(prefix, variables.place.startsWith(prefix))
+      && !object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()
+    name: isForAnAddon
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -379,11 +389,33 @@ spec:
   matchConditions:
   - expression: request.namespace == 'fleet-system' || request.namespace.startsWith('fleet-member-')
     name: in-a-namespace-of-the-fleet
+  - expression: '!(request.operation == ''UPDATE'' && request.resource.group in ['''',
+      ''networking.k8s.io''] && request.resource.resource in [''services'', ''ingresses'']
+      && object.spec == oldObject.spec && object.metadata.?labels == oldObject.metadata.?labels
+      && object.metadata.?annotations == oldObject.metadata.?annotations && object.metadata.?ownerReferences
+      == oldObject.metadata.?ownerReferences)'
+    name: not-a-finalizer-of-a-load-balancer
+  - expression: '!(request.userInfo.username == ''system:serviceaccount:cert-manager:cert-manager''
+      && request.namespace == ''fleet-system'' && request.operation != ''CONNECT''
+      && ( request.resource.group in [''cert-manager.io'', ''acme.cert-manager.io'']
+      || request.resource.resource in [''ingresses'', ''httproutes''] || (request.resource.resource
+      in [''pods'', ''services''] && [object, oldObject].all(o, o == null || o.metadata.?labels[?''acme.cert-manager.io/http01-solver''].hasValue()))
+      || (request.resource.resource == ''secrets'' && [object, oldObject].all(o, o
+      == null || !(o.metadata.?name.orValue('''').startsWith(''windlass-cluster-'')
+      || o.metadata.?labels[?''windlass.dev/cluster''].hasValue())))))'
+    name: not-a-certificate
+  - expression: '!(request.userInfo.username.startsWith(''system:serviceaccount:fleet-system:'')
+      && request.resource.resource == ''leases'' && request.namespace == ''fleet-system''
+      && [object, oldObject].all(o, o == null || o.metadata.?name.orValue('''') !=
+      ''windlass-hub''))'
+    name: not-a-neighbour
   - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
     name: not-the-hub
   - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
       && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
-      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
     name: not-the-control-plane
   - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
       request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
@@ -407,6 +439,8 @@ spec:
       - CREATE
       resources:
       - pods/eviction
+      - pods/binding
+      - bindings
     - apiGroups:
       - ""
       apiVersions:
@@ -415,6 +449,17 @@ spec:
       - UPDATE
       resources:
       - pods/status
+      - services/status
+    - apiGroups:
+      - networking.k8s.io
+      - gateway.networking.k8s.io
+      - route.openshift.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - '*/status'
     - apiGroups:
       - authorization.k8s.io
       apiVersions:
@@ -461,13 +506,17 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: '(request.operation == ''DELETE'' ? oldObject : object).metadata.name.startsWith(''fleet-'')
-      || (request.operation != ''DELETE'' && object.metadata.?labels[?''windlass.dev/allow-workloads''].hasValue())'
+      || (request.operation != ''DELETE'' && object.metadata.?labels[?''windlass.dev/allow-workloads''].hasValue())
+      || (request.operation == ''UPDATE'' && oldObject.metadata.?labels[?''windlass.dev/allow-workloads''].orValue('''')
+      == ''false'')'
     name: of-the-fleet-or-allowing-workloads
   - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
     name: not-the-hub
   - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
       && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
-      ''system:apiserver'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
     name: not-the-control-plane
   - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
       request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
@@ -511,6 +560,10 @@ spec:
   matchConditions:
   - expression: '!request.namespace.startsWith(''fleet-'') && !request.namespace.startsWith(''kube-'')'
     name: outside-reserved-namespaces
+  - expression: '![''openshift-'', ''gke-'', ''gmp-'', ''cattle-'', ''amazon-'', ''aks-istio-''].exists(p,
+      request.namespace.startsWith(p)) && !(request.namespace in [''aks-command'',
+      ''app-routing-system''])'
+    name: outside-the-platform
   matchConstraints:
     namespaceSelector:
       matchExpressions:
@@ -535,8 +588,13 @@ spec:
       - CREATE
       resources:
       - replicasets
+  paramKind:
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicyBinding
   validations:
-  - expression: "false"
+  - expression: namespaceObject.metadata.?labels[?'windlass.dev/allow-workloads'].orValue('')
+      != 'false' && timestamp(dyn(namespaceObject.metadata.creationTimestamp)) <=
+      timestamp(params.metadata.creationTimestamp)
     messageExpression: 'request.resource.resource + '' are not run on the hub: place
       a Deployment, or label namespace '' + request.namespace + '' windlass.dev/allow-workloads=true
       (docs/deploy.md, guard rails)'''
@@ -619,6 +677,9 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: windlass-workloads
 spec:
+  paramRef:
+    name: windlass-workloads
+    parameterNotFoundAction: Allow
   policyName: windlass-workloads
   validationActions:
   - Deny

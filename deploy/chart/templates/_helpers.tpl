@@ -74,3 +74,9 @@ The objects come from files/, which hack/chart generates from the kustomizations
 {{- if and .enabled (not $runsWorkloads) (not (has "windlass-workloads" .omit)) }}true{{ end }}
 {{- end }}
 {{- end }}
+
+{{/* Not empty if they also block placed workloads in older namespaces. KubeFleet's webhooks kept those from running. */}}
+{{- define "windlass.blocksPlacedPods" -}}
+{{- $wanted := .Values.guardRails.blockPlacedWorkloads }}
+{{- if kindIs "bool" $wanted | ternary $wanted .Values.kubefleet.takeOver }}true{{ end }}
+{{- end }}

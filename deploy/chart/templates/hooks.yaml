@@ -31,6 +31,8 @@
   ClusterRole:
     - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
 
+{{- /* An upgrade with --reuse-values may lack the value. */}}
+{{- if dig "uninstall" true (.Values.hooks | default dict) }}
 - name: uninstall
   events: post-delete
   args: []
@@ -59,6 +61,7 @@
       verbs: [update]
     # Deleted guard rails stay in force for a moment.
     - {apiGroups: [windlass.dev], resources: [guardrails], verbs: [bypass]}
+{{- end }}
 {{- end }}
 
 {{- range include "windlass.hooks" . | fromYamlArray }}

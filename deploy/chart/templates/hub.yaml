@@ -42,6 +42,7 @@
     {{- /* A Service of its own, so that an Ingress for it can't expose the metrics. */}}
     {{- $ports := list (dict "name" "dashboard" "port" $.Values.dashboard.port "targetPort" "dashboard") }}
     {{- $metadata := dict "name" "windlass-dashboard" "namespace" .metadata.namespace "labels" (dict "app.kubernetes.io/name" "windlass-dashboard") }}
+    {{- with $.Values.dashboard.serviceAnnotations }}{{ $_ := set $metadata "annotations" . }}{{ end }}
     {{- include "windlass.print" (list $ (dict "apiVersion" "v1" "kind" "Service" "metadata" $metadata "spec" (dict "selector" .spec.selector "ports" $ports))) }}
   {{- end }}
 {{- end }}

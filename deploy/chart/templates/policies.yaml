@@ -1,14 +1,29 @@
 {{- $rails := .Values.guardRails }}
 {{- if $rails.enabled }}
-{{- range include "windlass.objects" (list . "guard-rails") | fromJsonArray }}
-  {{- $isWorkloads := eq .metadata.name "windlass-workloads" }}
+{{- $objects := include "windlass.objects" (list . "guard-rails") | fromJsonArray }}
+{{- if include "windlass.blocksPlacedPods" . }}
+  {{- $objects = concat $objects (include "windlass.objects" (list . "placed-workloads") | fromJsonArray) }}
+{{- end }}
+{{- $names := list }}
+{{- $prefixes := list }}
+{{- range $rails.workloadNamespaces }}
+  {{- if hasSuffix "*" . }}{{ $prefixes = append $prefixes (trimSuffix "*" .) }}{{ else }}{{ $names = append $names . }}{{ end }}
+{{- end }}
+{{- range $objects }}
+  {{- $isWorkloads := hasPrefix "windlass-workloads" .metadata.name }}
   {{- if or (has .metadata.name $rails.omit) (and $isWorkloads (not (include "windlass.blocksPods" $))) }}{{ continue }}{{ end }}
   {{- if eq .kind "ValidatingAdmissionPolicyBinding" }}
     {{- $_ := set .spec "validationActions" $rails.validationActions }}
-  {{- else if and $isWorkloads $rails.workloadNamespaces }}
-    {{- $selector := .spec.matchConstraints.namespaceSelector }}
-    {{- $exempt := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" $rails.workloadNamespaces }}
-    {{- $_ := set $selector "matchExpressions" (append $selector.matchExpressions $exempt) }}
+  {{- else if $isWorkloads }}
+    {{- if $names }}
+      {{- $selector := .spec.matchConstraints.namespaceSelector }}
+      {{- $exempt := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" $names }}
+      {{- $_ := set $selector "matchExpressions" (append $selector.matchExpressions $exempt) }}
+    {{- end }}
+    {{- if $prefixes }}
+      {{- $expression := printf "!%s.exists(p, request.namespace.startsWith(p))" (toJson $prefixes) }}
+      {{- $_ := set .spec "matchConditions" (append .spec.matchConditions (dict "name" "outside-listed-prefixes" "expression" $expression)) }}
+    {{- end }}
   {{- end }}
   {{- include "windlass.print" (list $ .) }}
 {{- end }}

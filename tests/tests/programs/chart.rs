@@ -55,12 +55,13 @@ fn mutating(version: &str) -> String {
 const WITHOUT_CRDS: &str = "--set=crds.enabled=false";
 
 fn the_chart_equals_the_kustomizations() {
-    let everything = "{rbac: {reportBack: true}, monitoring: {prometheusOperator: true, grafanaDashboard: true}}";
+    let everything = "{rbac: {reportBack: true}, guardRails: {blockPlacedWorkloads: true}, \
+                      monitoring: {prometheusOperator: true, grafanaDashboard: true}}";
     for (values, folders) in [
         ("approvers: {enabled: false}", "deploy"),
         (
             everything,
-            "deploy deploy/approvers deploy/report-back deploy/monitoring",
+            "deploy deploy/placed-workloads deploy/approvers deploy/report-back deploy/monitoring",
         ),
     ] {
         let chart = render(values, &["--no-hooks", &mutating("v1")]).unwrap();
@@ -115,6 +116,13 @@ guardRails: {enabled: false} | ValidatingAdmissionPolicy/windlass-crds | /kind |
 guardRails: {omit: [windlass-crds]} | ValidatingAdmissionPolicyBinding/windlass-crds | /kind | null
 guardRails: {validationActions: [Warn]} | ValidatingAdmissionPolicyBinding/windlass-crds | /spec/validationActions | [Warn]
 guardRails: {workloadNamespaces: [a]} | ValidatingAdmissionPolicy/windlass-workloads | /spec/matchConstraints/namespaceSelector/matchExpressions/1/values | [a]
+guardRails: {workloadNamespaces: [a, b-*]} | ValidatingAdmissionPolicy/windlass-workloads | /spec/matchConstraints/namespaceSelector/matchExpressions/1/values | [a]
+{kubefleet: {takeOver: true}, guardRails: {workloadNamespaces: [b-*]}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /spec/matchConditions/1/name | outside-listed-prefixes
+{kubefleet: {takeOver: true}, guardRails: {blockPlacedWorkloads: false}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /kind | null
+{kubefleet: {takeOver: true}, flags: {enable-workload: true}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /kind | null
+dashboard: {enabled: true, serviceAnnotations: {a: b}} | Service/windlass-dashboard | /metadata/annotations | {a: b}
+hooks: {uninstall: false} | ClusterRole/windlass-uninstall | /kind | null
+hooks: null | Job/windlass-uninstall | /kind | Job
 guardRails: {bypassSubjects: [{kind: Group, name: a}]} | ClusterRoleBinding/windlass-guard-rails-bypass | /subjects/0/name | a
 {flags: {allowed-propagating-apis: apps}, rbac: {readRules: [{apiGroups: [apps], resources: [a], verbs: [get]}]}} | ClusterRole/windlass-hub-read | /rules/0/resources | [a]
 monitoring: {prometheusOperator: true, labels: {release: a}} | PodMonitor/windlass-hub | /metadata/labels/release | a
@@ -149,6 +157,10 @@ fn mistakes_are_refused_by_name() {
         ("--set=dashboard.hosts={https://a.example}", "hosts"),
         ("--set=metrics.host=127.0.0.1", "hostNetwork"),
         ("--set=guardRails.omit={workloads}", "windlass-workloads"),
+        (
+            "--set=guardRails.workloadNamespaces={*-system}",
+            "workloadNamespaces",
+        ),
         ("--kube-version=1.29.9", ">=1.30"),
     ] {
         let error = render("", &[WITHOUT_CRDS, flag]).map(drop).unwrap_err();

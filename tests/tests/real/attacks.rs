@@ -92,6 +92,8 @@ fn set_up() -> Fleet {
 
 /// The guard rails don't stop an administrator from applying the whole folder again.
 fn guard_rails_come_into_force(fleet: &Fleet) {
+    // The namespace is older than the guard rails, so it would keep running Pods.
+    fleet.kubectl("hub", "label ns shop windlass.dev/allow-workloads=false");
     apply_folder(fleet, "deploy");
     eventually("the guard rails stand", || {
         POLICIES.iter().all(|policy| is_in_force(fleet, policy))

@@ -1,11 +1,14 @@
 //! The manifests of deploy/ on a real API server, and a hub that has no other rights than they give.
 
+mod examples;
 mod manifests;
+mod platforms;
 
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use windlass_tests::agents::{Agents, may_bypass};
+use windlass_tests::charts::Helm;
 use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios};
 
 /// The account that the hub runs as.
@@ -77,11 +80,14 @@ fn start_hub_as_deployed(fleet: &mut Fleet) {
         "get deploy windlass-hub -n fleet-system -o jsonpath={.spec.template.spec.containers[0].args}",
     );
     let args: Vec<String> = serde_json::from_str(&args).unwrap();
+    // The image has Helm in its search path.
+    let helm = format!("--helm-binary={}", Helm::binary().display());
     // The harness says hub, and where to listen, itself.
     let args: Vec<&str> = args
         .iter()
         .map(String::as_str)
         .filter(|arg| *arg != "hub" && !arg.starts_with("--metrics-bind-address"))
+        .chain([helm.as_str()])
         .collect();
     fleet.start_hub_as(&kubeconfig, &args);
 }
@@ -110,6 +116,7 @@ fn forbidden(fleet: &Fleet) -> Vec<String> {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         manifests::tests(),
+        platforms::tests(),
         scenarios! { set_up;
             applying_again_changes_nothing,
             its_pods_are_admitted,
@@ -119,9 +126,11 @@ pub(crate) fn tests() -> Vec<Group> {
             an_agent_gets_its_rights after [the_hub_starts_as_deployed],
             a_member_joins after [the_hub_starts_as_deployed],
             an_app_lives after [a_member_joins],
+            examples::an_addon_creates_its_namespace after [a_member_joins],
+            examples::sync_waves_have_no_workload_on_the_hub after [a_member_joins],
             a_member_with_narrow_rights_says_what_is_forbidden after [the_hub_starts_as_deployed],
             tokens_are_renewed after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
-            the_hub_lacked_no_right after [an_agent_gets_its_rights, an_app_lives, tokens_are_renewed],
+            the_hub_lacked_no_right after [an_agent_gets_its_rights, an_app_lives, an_addon_creates_its_namespace, tokens_are_renewed],
             the_members_leave after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
             all_of_it_can_be_removed after [the_members_leave],
         }.build(),

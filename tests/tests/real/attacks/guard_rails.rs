@@ -93,7 +93,7 @@ pub fn attacks_are_refused(fleet: &Fleet) {
         ),
         (
             "tenant",
-            "label ns shop windlass.dev/allow-workloads=true",
+            "label ns shop windlass.dev/allow-workloads=true --overwrite",
             "",
             "windlass.dev/allow-workloads",
         ),
