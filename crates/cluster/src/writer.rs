@@ -386,7 +386,22 @@ impl Writer {
         patch: &json_patch::Patch,
     ) -> Result<DynamicObject, ApiError> {
         let url = url::object::<DynamicObject>(kind, namespace, name)?;
-        self.patch(&url, patch).await
+        self.patch(&url, "", patch).await
+    }
+
+    /// The object as it would be after [`Self::json_patch_dyn`]. This is a dry run: the server stores nothing.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn check_json_patch_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+        patch: &json_patch::Patch,
+    ) -> Result<DynamicObject, ApiError> {
+        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        self.patch(&url, "&dryRun=All", patch).await
     }
 
     /// As [`Self::json_patch_dyn`], for the status.
@@ -401,12 +416,17 @@ impl Writer {
         patch: &json_patch::Patch,
     ) -> Result<DynamicObject, ApiError> {
         let url = url::object::<DynamicObject>(kind, namespace, name)?;
-        self.patch(&format!("{url}/status"), patch).await
+        self.patch(&format!("{url}/status"), "", patch).await
     }
 
-    async fn patch(&self, url: &str, patch: &json_patch::Patch) -> Result<DynamicObject, ApiError> {
+    async fn patch(
+        &self,
+        url: &str,
+        options: &str,
+        patch: &json_patch::Patch,
+    ) -> Result<DynamicObject, ApiError> {
         let path = format!(
-            "{url}?fieldManager={}&fieldValidation=Ignore",
+            "{url}?fieldManager={}&fieldValidation=Ignore{options}",
             self.field_manager
         );
         let body =

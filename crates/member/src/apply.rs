@@ -13,6 +13,8 @@ use windlass_render::immutable::{is_immutable, with_advice};
 use windlass_render::manifest::ManifestId;
 
 use crate::applier::{Application, Refusal, quotes_a_secret};
+use crate::field_path::Extent;
+use crate::filled::left_to_cluster;
 use crate::item::{Facts, Item, Todo};
 use crate::member::Member;
 use crate::object::{as_json, is_written_by_others, prepared, probe_name, state_of};
@@ -111,10 +113,13 @@ impl Member {
             return Err(Refusal::Raced);
         };
         let live = item.live.as_deref().filter(|_| !basis.absent);
-        let manifest = live.map_or(Cow::Borrowed(item.manifest), |live| item.manifest_for(live));
+        let manifest = live.map_or_else(
+            || left_to_cluster(item.manifest, None, Extent::InManifest),
+            |live| item.manifest_for(live),
+        );
         let mut object = prepared(&manifest, &facts.work)
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-        if item.is_conditional || !item.ignored.is_empty() {
+        if item.is_conditional || matches!(manifest, Cow::Owned(_)) {
             // The cluster may have changed the object since it was compared, or changed ignored fields again.
             object.metadata.resource_version =
                 live.and_then(|live| live.metadata.resource_version.clone());
@@ -127,7 +132,7 @@ impl Member {
             migration: basis.migration.as_ref(),
             force: facts.takes_fields(),
         };
-        let answer = self.applier.apply(&application).await;
+        let answer = self.overwrite(item, &application).await;
         match (answer, live) {
             (Err(Refusal::Answer(ApiError::Conflict(why))), _) if why.contains(MODIFIED) => {
                 Err(Refusal::Raced)

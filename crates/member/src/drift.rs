@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use kube::core::{ApiResource, DynamicObject};
+use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
@@ -22,6 +22,7 @@ use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
+use crate::additions::Additions;
 use crate::applier::{needs_last_version, repeats_a_key};
 use crate::apply::{MODIFIED, explain};
 use crate::diff::{between, comparable, estimate};
@@ -30,8 +31,10 @@ use crate::ignored::REPLICAS;
 use crate::item::{Facts, Item, Todo, WAIT};
 use crate::member::Member;
 use crate::memory::Comparison;
-use crate::object::{Marks, as_json, marked};
-use crate::schema::counts_generations;
+use crate::object::{Marks, as_json, sendable};
+use crate::overwrite::Subject;
+use crate::schema::{Schema, counts_generations};
+use crate::stamps::{Versions, unstamped};
 use crate::unmarked::{Coverage, Read, fingerprint};
 
 /// How often a comparison starts again because the object has changed.
@@ -136,8 +139,8 @@ impl Member {
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
         let mut live = Cow::Borrowed(live);
-        let lacks_managers =
-            !item.ignored.managers.is_empty() && live.metadata.managed_fields.is_none();
+        let lacks_managers = item.needs_managers() && live.metadata.managed_fields.is_none();
+        let is_forced = matches!(against, Against::DryRun { force: true });
         for attempt in 0..TRIES {
             if attempt > 0 || lacks_managers {
                 let newer = self.writer.get_dyn(kind, id.namespace.as_deref(), &id.name);
@@ -146,11 +149,19 @@ impl Member {
             let manifest = self.without_ignored(item, &live, against).await?;
             let answer = match against {
                 Against::Manifest => Ok(manifest.object.clone()),
-                Against::DryRun { force } => self.dry_run(kind, &manifest, &live, force).await,
+                Against::DryRun { force } => {
+                    let subject = Subject {
+                        kind,
+                        id,
+                        live: &live,
+                    };
+                    self.dry_run(subject, (item, &manifest), force).await
+                }
             };
             let (hub, rejection) = match answer {
                 Ok(hub) => (hub, None),
-                Err(ApiError::Conflict(why)) if why.contains(MODIFIED) => continue,
+                // A forced dry run has no conflicts with other managers.
+                Err(ApiError::Conflict(why)) if is_forced || why.contains(MODIFIED) => continue,
                 // A real apply works around these two.
                 Err(error) if repeats_a_key(&error) || needs_last_version(&error) => {
                     (estimate(&manifest, &live), None)
@@ -188,23 +199,57 @@ impl Member {
         Ok(ignored.with_live_values(item.manifest, live, extent))
     }
 
+    /// What an apply would make of an object.
     async fn dry_run(
         &self,
-        kind: &ApiResource,
-        manifest: &Manifest,
-        live: &DynamicObject,
+        subject: Subject<'_>,
+        (item, manifest): (&Item<'_>, &Manifest),
         force: bool,
     ) -> Result<Value, ApiError> {
-        let mut object = marked(&manifest.object, &Marks::default())
+        let live = subject.live;
+        let mut object = sendable(manifest, &Marks::default())
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
         // The answer must be based on the state that it is compared with.
         object
             .metadata
             .resource_version
             .clone_from(&live.metadata.resource_version);
-        Ok(as_json(
-            &self.writer.check_apply_dyn(kind, &object, force).await?,
-        ))
+        let answer = self.writer.check_apply_dyn(subject.kind, &object, force);
+        let mut answer = answer.await.map(|answer| as_json(&answer));
+        if force {
+            let additions = Additions::of(manifest, &object, live, &item.ignored.managers);
+            answer = self.overwritten(subject, &additions, answer).await;
+        }
+        self.without_stamps(subject, manifest, &answer?).await
+    }
+
+    /// The answer to a dry run in [`comparable`] form, without what webhooks add to every write.
+    async fn without_stamps(
+        &self,
+        subject: Subject<'_>,
+        manifest: &Manifest,
+        answer: &Value,
+    ) -> Result<Value, ApiError> {
+        let [answer, wanted, live] = [answer, &manifest.object, &as_json(subject.live)]
+            .map(|object| comparable(manifest, object));
+        let without = |touched: Option<&Value>| {
+            let versions = Versions {
+                manifest: &wanted,
+                live: &live,
+                touched,
+            };
+            unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
+        };
+        // Most answers have nothing that could be a stamp.
+        if without(None) == answer {
+            return Ok(answer);
+        }
+        match self.try_patch(subject, json_patch::Patch::default()).await {
+            Ok(touched) => Ok(without(Some(&comparable(manifest, &as_json(&touched))))),
+            // A policy may reject the object as it is, and accept the manifest.
+            Err(ApiError::Rejected(_)) => Ok(answer),
+            Err(error) => Err(error),
+        }
     }
 
     pub(crate) fn comparison_failed(

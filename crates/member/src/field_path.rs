@@ -1,6 +1,8 @@
 //! Paths to fields of an object, from JSON pointers or from managed fields, and how to copy a field from the live
 //! object into its manifest. Pure.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 use windlass_api::collections::StableSort;
 use windlass_status::managed_fields::{Fields, lookup};
@@ -21,6 +23,36 @@ pub(crate) fn of_pointer(pointer: &str) -> Vec<Step> {
     let names = pointer.split('/').skip(1);
     names
         .map(|name| Step::Name(name.replace("~1", "/").replace("~0", "~")))
+        .collect()
+}
+
+/// The pointers that one with `*` stands for: all items that a list has in the manifest, and all keys that a map has
+/// in the manifest or in the live object.
+pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<String> {
+    let Some((parent, rest)) = pointer.split_once("/*/") else {
+        // All parts of a value are the value itself, also the parts that only the cluster has.
+        let whole = pointer
+            .strip_suffix("/*")
+            .filter(|parent| !parent.is_empty());
+        return whole.map_or_else(
+            || vec![pointer.to_owned()],
+            |whole| expand(whole, manifest, live),
+        );
+    };
+    let names: BTreeSet<String> = match manifest.pointer(parent) {
+        Some(Value::Array(items)) => (0..items.len()).map(|index| index.to_string()).collect(),
+        ours => {
+            let maps = [ours, live.pointer(parent)].into_iter().flatten();
+            let keys = maps.filter_map(Value::as_object).flat_map(|map| map.keys());
+            // A key named `*` would be expanded again.
+            keys.filter(|key| *key != "*")
+                .map(|key| key.replace('~', "~0").replace('/', "~1"))
+                .collect()
+        }
+    };
+    let pointers = names.iter().map(|name| format!("{parent}/{name}/{rest}"));
+    pointers
+        .flat_map(|pointer| expand(&pointer, manifest, live))
         .collect()
 }
 
@@ -166,7 +198,7 @@ fn positions(
     )
 }
 
-fn position(element: &str, list: &Value) -> Option<usize> {
+pub(crate) fn position(element: &str, list: &Value) -> Option<usize> {
     let (items, item) = (list.as_array()?, lookup(element, list)?);
     items.iter().position(|other| std::ptr::eq(other, item))
 }

@@ -13,9 +13,11 @@ use serde_json::{Value, json};
 use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::{ObjectId, ignore_rules};
 use windlass_status::digest::Digest;
 
 use crate::field_path::{self, Extent};
+use crate::filled::left_to_cluster;
 use crate::object::{FIELD_MANAGER, as_json, as_stored};
 use crate::ownership::owned_fields;
 use crate::schema::Schema;
@@ -52,7 +54,8 @@ impl Ignored {
             managers: listed(IGNORE_FIELD_MANAGERS),
             is_scaled: false,
         };
-        for rule in rules.iter().filter(|rule| matches(rule, &manifest.id)) {
+        let id = ObjectId::of(&manifest.object);
+        for rule in rules.iter().filter(|rule| ignore_rules::matches(rule, &id)) {
             all.pointers.extend(rule.json_pointers.iter().cloned());
             all.managers
                 .extend(rule.managed_fields_managers.iter().cloned());
@@ -106,22 +109,22 @@ impl Ignored {
         live: &DynamicObject,
         extent: Extent,
     ) -> Cow<'a, Manifest> {
+        let changed = left_to_cluster(manifest, Some(live), extent);
         if self.is_empty() {
-            return Cow::Borrowed(manifest);
+            return changed;
         }
-        let mut changed = manifest.clone();
+        let (mut changed, values) = (changed.into_owned(), as_json(live));
         changed.object = as_stored(&manifest.id, changed.object);
         let pointers = self.pointers.iter().map(String::as_str);
         let pointers = pointers.chain(self.is_scaled.then_some(REPLICAS));
         let mut paths: Vec<_> = pointers
             .map(|pointer| match pointer.strip_prefix("/stringData") {
-                Some(key) if manifest.id.kind == "Secret" => {
-                    field_path::of_pointer(&format!("/data{key}"))
-                }
-                _ => field_path::of_pointer(pointer),
+                Some(key) if manifest.id.kind == "Secret" => format!("/data{key}"),
+                _ => pointer.to_owned(),
             })
+            .flat_map(|pointer| field_path::expand(&pointer, &changed.object, &values))
+            .map(|pointer| field_path::of_pointer(&pointer))
             .collect();
-        let values = as_json(live);
         let owned = owned_fields(live, |entry| {
             entry
                 .manager
@@ -144,15 +147,6 @@ impl Ignored {
         }
         Cow::Owned(changed)
     }
-}
-
-fn matches(rule: &IgnoredDifferences, id: &ManifestId) -> bool {
-    let is =
-        |named: &Option<String>, found: &str| named.as_ref().is_none_or(|named| named == found);
-    rule.kind == id.kind
-        && rule.group.as_deref().unwrap_or_default() == id.group
-        && is(&rule.name, &id.name)
-        && is(&rule.namespace, id.namespace.as_deref().unwrap_or_default())
 }
 
 /// The targets of the autoscalers among some manifests, in any version.
@@ -228,6 +222,22 @@ mod tests {
                 json!({"items": [{"size": 2}]}),
             ),
             ("/items/0/size", json!({"items": []}), json!({"items": []})),
+            (
+                "/items/*/size",
+                json!({"items": [{"size": 1}]}),
+                json!({"items": [{"size": 2}]}),
+            ),
+            (
+                "/items/*",
+                json!({"items": []}),
+                json!({"items": [{"size": 2}]}),
+            ),
+            (
+                "/data/*",
+                json!({"data": {"ours": "1"}}),
+                json!({"data": {"ours": "9", "theirs": "2"}}),
+            ),
+            ("/*/theirs", json!({}), json!({"data": {"theirs": "2"}})),
         ];
         let live = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "annotations": {"a/b": "2"}},
             "data": {"ours": "9", "theirs": "2"}, "items": [{"size": 2}]});

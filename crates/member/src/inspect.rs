@@ -88,8 +88,7 @@ impl Member {
             .inventory
             .get(item.id())
             .is_some_and(|entry| entry.ordinal == HANDED_OVER);
-        let needs_managers =
-            is_handed_over || shares_fields(item, facts) || !item.ignored.managers.is_empty();
+        let needs_managers = is_handed_over || shares_fields(item, facts) || item.needs_managers();
         if let Some(live) = item.live.clone()
             && is_owned_by(&live, &facts.work_uid)
             && !is_going(&live)
@@ -207,7 +206,7 @@ impl Member {
         match existing.action(live, content) {
             Action::Keep => {
                 item.todo = Todo::Nothing;
-                if !item.ignored.managers.is_empty()
+                if item.needs_managers()
                     || item.comparison.is_some() && facts.apply.comparison == FullComparison
                 {
                     // The next pass need not read the managed fields, or send the dry run, again.
@@ -260,8 +259,13 @@ impl Member {
                 None if item.live.is_some() => "somebody keeps changing it".to_owned(),
                 None => "somebody keeps deleting it".to_owned(),
             };
-            let message =
-                format!("{what} on the cluster; the hub restores it at increasing intervals");
+            let advice = match item.live {
+                Some(_) => "; to leave a field to the cluster, add it to ignoreDifferences",
+                None => "",
+            };
+            let message = format!(
+                "{what} on the cluster; the hub restores it at increasing intervals{advice}"
+            );
             item.stop(ManifestReason::ManifestApplyFailed, message, Some(left));
         }
     }

@@ -24,6 +24,7 @@ use windlass_status::kubefleet::manifest_hash;
 
 use crate::demand::{Alone, Demand};
 use crate::field_path::Extent;
+use crate::filled::has_webhooks;
 use crate::ignored::{self, Ignored};
 use crate::inventory::{Inventory, digest_of};
 use crate::jobs::JobState;
@@ -255,6 +256,11 @@ impl Item<'_> {
     pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
         self.ignored
             .with_live_values(self.manifest, live, Extent::InManifest)
+    }
+
+    /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
+    pub fn needs_managers(&self) -> bool {
+        !self.ignored.managers.is_empty() || has_webhooks(self.id())
     }
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.

@@ -11,11 +11,11 @@
 //! | [`manifest`], [`object`] | reads objects from a snapshot, and prepares them for sending |
 //! | [`waves`] | the order |
 //! | [`compare`], [`schema`], [`quantity`] | whether a live object contains everything in a manifest |
-//! | [`diff`] | the fields that differ, with their values |
-//! | [`ignored`], `field_path` | fields that are left to the cluster |
+//! | [`diff`], `stamps` | the fields that differ, with their values |
+//! | [`ignored`], `filled`, `field_path` | fields that are left to the cluster |
 //! | `jobs` | Jobs that run once |
 //! | [`decision`] | what happens to an object: the one table for the hub, components and Runtimes |
-//! | [`takeover`], [`ownership`], [`merge`] | objects that others created, fields that others own |
+//! | [`takeover`], [`ownership`], `additions`, [`merge`] | objects that others created, fields that others own |
 //! | [`extract`] | the manifest from which a live object was made |
 //! | [`inventory`] | the objects that were applied or are about to be |
 //! | [`revision`] | the version and placement of these objects, and whether the hub knows them |
@@ -23,7 +23,7 @@
 //! | `causes` | why workloads are not available |
 //! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
 //! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `resolve`, `inspect`, `drift`, `replace_jobs`, `apply`, `share`, `prune` | one pass |
+//! | [`deliver`], `resolve`, `inspect`, `drift`, `replace_jobs`, `apply`, `overwrite`, `share`, `prune` | one pass |
 //! | `report_diff`, [`preview`] | passes that write nothing |
 //! | [`remove`], [`contents`] | removal, and what blocks it |
 //! | [`demand`], `hand_over` | what other placements want, and how they get it |
@@ -35,6 +35,7 @@
 //!
 //! The modules of the first half are pure.
 
+mod additions;
 pub mod applier;
 mod apply;
 mod autoscalers;
@@ -51,6 +52,7 @@ pub mod diff;
 mod drift;
 pub mod extract;
 mod field_path;
+mod filled;
 mod hand_over;
 pub mod ignored;
 mod inspect;
@@ -63,6 +65,7 @@ pub mod memory;
 pub mod merge;
 pub mod object;
 pub mod outcome;
+mod overwrite;
 pub mod ownership;
 mod parent;
 pub mod preview;
@@ -78,6 +81,7 @@ mod report_diff;
 mod resolve;
 pub mod schema;
 mod share;
+mod stamps;
 pub mod takeover;
 mod unmarked;
 pub mod watches;

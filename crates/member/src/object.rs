@@ -88,7 +88,15 @@ pub fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject
         annotations: &[(labels::SPEC_HASH, &digest)],
         owner: Some(owner_reference(work)),
     };
-    marked(&manifest.object, &marks)
+    sendable(manifest, &marks)
+}
+
+/// As [`marked`], with `stringData` as `data`. Nobody would own the keys otherwise, so no apply would remove them.
+pub(crate) fn sendable(manifest: &Manifest, marks: &Marks<'_>) -> Option<DynamicObject> {
+    match manifest.object["stringData"].is_object() {
+        true => marked(&as_stored(&manifest.id, manifest.object.clone()), marks),
+        false => marked(&manifest.object, marks),
+    }
 }
 
 /// The name for a dry run that creates an object's successor while the object exists.
@@ -205,6 +213,11 @@ pub fn has_hash_of(live: &DynamicObject, manifest: &Manifest) -> bool {
     annotation(live, labels::SPEC_HASH).is_some_and(|hash| manifest.digest.is(hash))
 }
 
+/// Whether an object has the hash of another manifest.
+pub(crate) fn is_outdated(live: &DynamicObject, manifest: &Manifest) -> bool {
+    annotation(live, labels::SPEC_HASH).is_some_and(|hash| !manifest.digest.is(hash))
+}
+
 /// Whether an object has the label by which the hub watches it.
 pub(crate) fn has_label(live: &DynamicObject) -> bool {
     let value = live
@@ -278,7 +291,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     }
 }
 
-fn is_subresource(entry: &ManagedFieldsEntry) -> bool {
+pub(crate) fn is_subresource(entry: &ManagedFieldsEntry) -> bool {
     entry
         .subresource
         .as_deref()

@@ -86,6 +86,11 @@ impl<'a> Schema<'a> {
         }
     }
 
+    /// Whether the schema is known.
+    pub(crate) fn is_builtin(self) -> bool {
+        self.builtin
+    }
+
     /// The fields that distinguish the items of a list; none if the list is a single value.
     #[must_use]
     pub fn keys(self, field: &str, items: &[Value]) -> Option<&'static [&'static str]> {

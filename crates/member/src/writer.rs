@@ -138,6 +138,18 @@ impl MemberWriter {
         self.0.json_patch_dyn(kind, namespace, name, patch).await
     }
 
+    pub async fn check_json_patch_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+        patch: &json_patch::Patch,
+    ) -> Answer<DynamicObject> {
+        self.0
+            .check_json_patch_dyn(kind, namespace, name, patch)
+            .await
+    }
+
     pub async fn check_create_dyn(&self, kind: &ApiResource, object: &DynamicObject) -> Answer<()> {
         self.0.check_create_dyn(kind, object).await
     }

@@ -18,6 +18,7 @@ pub mod differences;
 mod envelope;
 mod error;
 mod idle;
+pub mod ignore_rules;
 pub mod immutable;
 pub mod manifest;
 mod object;

@@ -1,7 +1,7 @@
 //! Drift and differences: every apply strategy, ignored fields, Jobs that run once, and the commands that show them.
 
 mod agent;
-mod app;
+pub(crate) mod app;
 mod ignored;
 mod jobs;
 mod kept;

@@ -17,6 +17,7 @@ mod crash_runs;
 mod dashboard;
 mod deploy;
 mod drift;
+mod histories;
 mod hub_controllers;
 mod kubefleet;
 mod networks;
@@ -40,6 +41,7 @@ fn main() -> std::process::ExitCode {
         dashboard::tests(),
         deploy::tests(),
         drift::tests(),
+        histories::tests(),
         hub_controllers::tests(),
         kubefleet::tests(),
         networks::tests(),

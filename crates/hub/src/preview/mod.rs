@@ -315,6 +315,7 @@ fn decide(
     let (_, reason) = verdict(&plan.schedule);
     let mut messages = vec![plan.schedule.message.clone()];
     messages.extend(selection.idle.iter().cloned());
+    messages.extend(live.picture.idle_ignore_rules());
     let content = variants::content(live, &plan.latest, selection);
     let refused = content.manifests.iter();
     messages.extend(refused.filter_map(|manifest| {

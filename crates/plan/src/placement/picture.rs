@@ -98,6 +98,21 @@ pub enum Writes {
 }
 
 impl Picture {
+    /// Messages about the rules of `ignoreDifferences` that have no effect on the selected resources.
+    #[must_use]
+    pub fn idle_ignore_rules(&self) -> Vec<String> {
+        let rules = crate::binding_status::report::ignored(&self.placement);
+        if rules.is_empty() || self.unselected.is_some() {
+            return Vec::new();
+        }
+        let selected: Vec<_> = self
+            .manifests
+            .iter()
+            .map(|manifest| &manifest.object)
+            .collect();
+        windlass_render::ignore_rules::without_effect(&rules, &selected)
+    }
+
     /// A picture that contains only the placement.
     #[must_use]
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {

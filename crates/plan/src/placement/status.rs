@@ -493,6 +493,7 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 /// are no longer selected.
 fn notes(picture: &Picture) -> Vec<String> {
     let mut notes = picture.idle.clone();
+    notes.extend(picture.idle_ignore_rules());
     notes.extend(super::removals::notes(picture));
     if let Writes::Rejected(why) = &picture.writes {
         notes.push(format!("can't write a binding: {why}"));

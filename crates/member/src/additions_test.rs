@@ -1,0 +1,113 @@
+use windlass_api::labels;
+
+use super::*;
+
+fn entry(manager: &str, fields: &Value) -> Value {
+    let operation = if manager == FIELD_MANAGER {
+        "Apply"
+    } else {
+        "Update"
+    };
+    json!({"manager": manager, "operation": operation, "fieldsV1": fields})
+}
+
+fn pod(mut object: Value) -> Value {
+    (object["apiVersion"], object["kind"]) = (json!("v1"), json!("Pod"));
+    object["metadata"]["name"] = json!("p");
+    object
+}
+
+fn with_additions<T>(manifest: &Value, live: &Value, read: impl Fn(&Additions<'_>) -> T) -> T {
+    let manifest = Manifest::of_snapshot(pod(manifest.clone()));
+    let sent = serde_json::from_value(manifest.object.clone()).unwrap();
+    let live = serde_json::from_value(pod(live.clone())).unwrap();
+    read(&Additions::of(
+        &manifest,
+        &sent,
+        &live,
+        &["tuner".to_owned()].into(),
+    ))
+}
+
+fn texts(paths: &[Path]) -> Vec<String> {
+    paths.iter().map(|path| path.join(" ")).collect()
+}
+
+#[test]
+fn an_item_is_obsolete_if_an_author_has_put_it_in_the_place_of_ours() {
+    let item = r#"k:{"name":"old"}"#;
+    let only_item = json!({"f:containers": {item: {".": {}, "f:name": {}}}});
+    let more = json!({"f:hostname": {}, "f:containers": {item: {".": {}, "f:name": {}}}});
+    // owner, its fields, the cluster has our item, the hub has applied another manifest; obsolete, removable
+    let rows = [
+        ("kubectl-edit", &only_item, false, false, (true, false)),
+        ("helm", &more, false, false, (true, false)),
+        ("injector", &only_item, false, false, (false, true)),
+        ("kubectl-edit", &only_item, true, false, (false, true)),
+        ("kubectl-edit", &only_item, false, true, (false, true)),
+        (FIELD_MANAGER, &only_item, true, true, (true, false)),
+        ("tuner", &more, false, false, (false, false)),
+    ];
+    for (manager, fields, has_ours, is_outdated, expected) in rows {
+        let manifest = json!({"hostname": "h", "containers": [{"name": "new"}]});
+        let mut containers = vec![json!({"name": "old"})];
+        containers.extend(has_ours.then(|| json!({"name": "new"})));
+        let mut live = json!({"hostname": "h", "containers": containers,
+            "metadata": {"managedFields": [entry(manager, fields)]}});
+        if is_outdated {
+            live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
+        }
+        let path = format!("f:containers {item}");
+        let found = with_additions(&manifest, &live, |found| {
+            (
+                texts(&found.obsolete).contains(&path),
+                texts(&found.removable).contains(&path),
+            )
+        });
+        assert_eq!(found, expected, "{manager} {has_ours} {is_outdated}");
+    }
+}
+
+#[test]
+fn only_keys_that_the_hub_has_applied_are_removed_from_data() {
+    let entries = [
+        entry(
+            FIELD_MANAGER,
+            &json!({"f:data": {"f:shared": {}}, "f:stringData": {"f:text": {}}}),
+        ),
+        entry(
+            "kubectl",
+            &json!({"f:data": {"f:shared": {}, "f:theirs": {}}}),
+        ),
+    ];
+    let live = json!({"metadata": {"managedFields": entries},
+        "data": {"shared": "1", "text": "1", "theirs": "1", "unowned": "1"}});
+    with_additions(&json!({}), &live, |found| {
+        assert_eq!(texts(&found.obsolete), ["f:data f:shared", "f:data f:text"]);
+        assert!(found.removable.is_empty());
+        let seized = found.seized(&entries, &[], "v1").unwrap();
+        assert_eq!(seized[0]["fieldsV1"], json!({"f:data": {"f:theirs": {}}}));
+        assert_eq!(
+            seized[1]["fieldsV1"]["f:data"],
+            json!({"f:shared": {}, "f:text": {}})
+        );
+        assert_eq!(found.seized(&seized, &[], "v1"), None);
+    });
+}
+
+#[test]
+fn a_trial_sets_the_manifest_and_keeps_the_other_additions() {
+    let manifest = json!({"containers": [{"name": "c", "probe": {"tcpSocket": {}}}]});
+    let live = json!({"metadata": {},
+        "containers": [{"name": "c", "probe": {"httpGet": {}, "periodSeconds": 1}}, {"name": "sidecar"}]});
+    let patch = with_additions(&manifest, &live, |found| {
+        assert_eq!(found.removable.len(), 3);
+        found.trial(&found.removable[..1])
+    });
+    let mut tried = live.clone();
+    json_patch::patch(&mut tried, &patch).unwrap();
+    assert_eq!(
+        tried["containers"],
+        json!([{"name": "c", "probe": {"tcpSocket": {}, "periodSeconds": 1}}, {"name": "sidecar"}])
+    );
+}

@@ -1,0 +1,148 @@
+//! Which objects a rule of `ignoreDifferences` is for, and why a rule has no effect.
+
+use serde_json::Value;
+use windlass_api::placement::IgnoredDifferences;
+
+use crate::envelope::envelopes;
+use crate::object::ObjectId;
+
+/// How many rules without effect are named.
+const NAMED: usize = 5;
+
+/// Whether a rule is for an object. `*` stands for any group, kind, namespace or name.
+#[must_use]
+pub fn matches(rule: &IgnoredDifferences, id: &ObjectId<'_>) -> bool {
+    is(rule.group.as_deref().unwrap_or_default(), id.group) && matches_in_any_group(rule, id)
+}
+
+fn matches_in_any_group(rule: &IgnoredDifferences, id: &ObjectId<'_>) -> bool {
+    is(&rule.kind, id.kind)
+        && is(rule.name.as_deref().unwrap_or("*"), id.name)
+        && is(
+            rule.namespace.as_deref().unwrap_or("*"),
+            id.namespace.unwrap_or_default(),
+        )
+}
+
+fn is(named: &str, found: &str) -> bool {
+    named == "*" || named == found
+}
+
+/// A message for each rule that has no effect on the selected objects, or on the contents of selected envelopes.
+#[must_use]
+pub fn without_effect(rules: &[IgnoredDifferences], selected: &[&Value]) -> Vec<String> {
+    let mut objects = Vec::new();
+    for object in selected.iter().copied() {
+        match object["data"].as_object() {
+            Some(contents) if envelopes(std::iter::once(object)) > 0 => {
+                objects.extend(contents.values());
+            }
+            _ => objects.push(object),
+        }
+    }
+    let mistakes = rules.iter().enumerate().filter_map(|(index, rule)| {
+        Some(format!(
+            "ignoreDifferences[{index}] {}",
+            mistake(rule, &objects)?
+        ))
+    });
+    mistakes.take(NAMED).collect()
+}
+
+fn mistake(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
+    let matching = objects
+        .iter()
+        .filter(|object| matches(rule, &ObjectId::of(object)));
+    let matching: Vec<&Value> = matching.copied().collect();
+    if matching.is_empty() {
+        let mut ids = objects.iter().map(|object| ObjectId::of(object));
+        return Some(match ids.find(|id| matches_in_any_group(rule, id)) {
+            Some(id) => format!(
+                "matches no object: for {} {}, set group to {:?}",
+                id.kind, id.name, id.group
+            ),
+            None => "matches no object: check its kind, namespace and name".to_owned(),
+        });
+    }
+    rule.json_pointers.iter().find_map(|pointer| {
+        let names: Vec<&str> = pointer.split('/').skip(1).collect();
+        let advice = matching.iter().map(|object| dead_end(&names, object));
+        let advice = advice.collect::<Option<Vec<_>>>()?.pop()?;
+        Some(format!("matches no field with {pointer}: {advice}"))
+    })
+}
+
+/// What to do if a pointer can't lead to a field. One that the manifest just lacks may still exist on a cluster.
+fn dead_end(names: &[&str], value: &Value) -> Option<&'static str> {
+    match (names, value) {
+        (["metadata", "labels" | "annotations", _, _, ..], _) => {
+            Some("write a / inside a key as ~1")
+        }
+        ([] | ["*"], _) | (_, Value::Null) => None,
+        (["*", rest @ ..], Value::Array(items)) => {
+            let advice = items.iter().map(|item| dead_end(rest, item));
+            advice.collect::<Option<Vec<_>>>()?.pop()
+        }
+        ([name, rest @ ..], Value::Array(items)) => match name.parse::<usize>() {
+            Ok(index) => dead_end(rest, items.get(index)?),
+            Err(_) => Some("name an item of a list by its index, or all items by *"),
+        },
+        ([name, rest @ ..], Value::Object(fields)) => dead_end(
+            rest,
+            fields.get(&name.replace("~1", "/").replace("~0", "~"))?,
+        ),
+        _ => Some("it continues below a single value"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_rule_without_effect_is_named_with_the_cause() {
+        let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d", "namespace": "n"},
+            "spec": {"replicas": 1, "containers": [{"name": "c"}]}});
+        let envelope = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
+            "metadata": {"name": "e", "namespace": "n"}, "data": {"d": deployment}});
+        let at = |pointer: &str| json!({"group": "*", "kind": "*", "jsonPointers": [pointer]});
+        let rows = [
+            (
+                json!({"group": "apps", "kind": "Deployment", "name": "*", "namespace": "n"}),
+                None,
+            ),
+            (
+                json!({"kind": "Deployment"}),
+                Some(r#"no object: for Deployment d, set group to "apps""#),
+            ),
+            (
+                json!({"group": "apps", "kind": "deployments"}),
+                Some("no object: check its kind"),
+            ),
+            (
+                json!({"group": "*", "kind": "*", "name": "other"}),
+                Some("no object: check its kind"),
+            ),
+            (at("/spec/containers/*/image"), None),
+            (at("/spec/onlyOnTheCluster/0"), None),
+            (at("/spec/containers/c/image"), Some("by its index")),
+            (at("/metadata/annotations/example.com/a"), Some("as ~1")),
+            (at("/spec/replicas/0"), Some("below a single value")),
+        ];
+        for (rule, expected) in rows {
+            let rules = [serde_json::from_value(rule.clone()).unwrap()];
+            for selected in [&deployment, &envelope] {
+                let found = without_effect(&rules, &[selected]).pop();
+                match expected {
+                    Some(words) => assert!(
+                        found.as_ref().is_some_and(|found| found.contains(words)),
+                        "{rule}: {found:?}"
+                    ),
+                    None => assert_eq!(found, None, "{rule}"),
+                }
+            }
+        }
+    }
+}
