@@ -142,7 +142,7 @@ impl Contents {
             objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
         }
         let hashes = hashes_of(&objects);
-        let mut opened = render::open(objects, &origins, &self.filter);
+        let mut opened = render::open_stored(group, objects, &origins, &self.filter);
         // The parts are not in the order of the selection.
         opened
             .selected

@@ -18,6 +18,8 @@ use crate::identifier::identifier_in;
 use crate::overrides::missing::Missing;
 use crate::overrides::resolved::placement_key;
 use crate::overrides::version::Version;
+use crate::selection::authored;
+use crate::selection::former::Edition;
 use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
 use crate::snapshots::Group;
@@ -79,14 +81,46 @@ impl Origin {
 /// have not been sanitised before, and no selection rule has checked them.
 #[must_use]
 pub fn open(objects: Vec<Value>, origins: &[Origin], filter: &ApiFilter) -> Opened {
+    open_by(Edition::Latest, objects, origins, filter)
+}
+
+/// As [`open`], by the rules that the snapshot was made with. So an upgrade changes nothing on the clusters.
+#[must_use]
+pub fn open_stored(
+    group: &Group,
+    objects: Vec<Value>,
+    origins: &[Origin],
+    filter: &ApiFilter,
+) -> Opened {
+    open_by(
+        Edition::of(group.master.as_deref()),
+        objects,
+        origins,
+        filter,
+    )
+}
+
+pub(crate) fn open_by(
+    edition: Edition,
+    objects: Vec<Value>,
+    origins: &[Origin],
+    filter: &ApiFilter,
+) -> Opened {
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
-    let opened = windlass_render::open(objects, &|manifest| filter.refuses_enveloped(manifest));
+    let refuses = |manifest: &Value| filter.refuses_in(edition, manifest);
+    let opened = match edition {
+        Edition::Second | Edition::Third => windlass_render::open_in_key_order(objects, &refuses),
+        Edition::First | Edition::Latest => windlass_render::open(objects, &refuses),
+    };
     let manifests = opened.parts.into_iter().map(|part| {
         let mut object = part.object;
         let mut origin = origins.get(part.source).cloned().unwrap_or_default();
         if part.envelope.is_some() {
-            sanitise(&mut object);
+            match edition {
+                Edition::Latest => authored::enveloped(&mut object),
+                _ => sanitise(&mut object),
+            }
             origin.source = None;
         }
         let vouched = vouched.get(part.source).copied().unwrap_or_default();

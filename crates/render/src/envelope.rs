@@ -1,6 +1,6 @@
 //! Envelopes: their content is placed instead of the envelopes themselves.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::sync::Arc;
 
@@ -48,9 +48,49 @@ pub struct OpenedPart {
 /// The following objects block nothing else: one that the placement already contains, in any version; one without an
 /// identity (no apiVersion, kind or name); and one for which `refuses` returns a reason.
 ///
+/// If one envelope has an object under several keys, the one with the last key comes first and counts, as in
+/// KubeFleet.
+///
 /// The scope is known only for kinds that every cluster has. For others, the cluster reports it.
 #[must_use]
 pub fn open(objects: Vec<Value>, refuses: &dyn Fn(&Value) -> Option<String>) -> Opened {
+    open_all(objects, refuses, last_key_first)
+}
+
+/// As [`open`], but the first key of an object counts. Versions that earlier hubs have made are opened like this.
+#[must_use]
+pub fn open_in_key_order(
+    objects: Vec<Value>,
+    refuses: &dyn Fn(&Value) -> Option<String>,
+) -> Opened {
+    open_all(objects, refuses, |_| {})
+}
+
+/// Changes the order of an envelope's keys and manifests, which are sorted by key.
+type Reorder = fn(&mut [(String, Value)]);
+
+/// Reverses the entries of each object among themselves. All other entries keep their positions.
+fn last_key_first(entries: &mut [(String, Value)]) {
+    let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (at, (_, manifest)) in entries.iter().enumerate() {
+        let id = ObjectId::of(manifest);
+        if !id.name.is_empty() {
+            positions.entry(key(&id)).or_default().push(at);
+        }
+    }
+    for same in positions.values() {
+        let pairs = same.iter().zip(same.iter().rev());
+        for (front, back) in pairs.take(same.len() / 2) {
+            entries.swap(*front, *back);
+        }
+    }
+}
+
+fn open_all(
+    objects: Vec<Value>,
+    refuses: &dyn Fn(&Value) -> Option<String>,
+    reorder: Reorder,
+) -> Opened {
     let mut opened = Opened::default();
     let mut seen: HashMap<String, String> = HashMap::new();
     for object in &objects {
@@ -75,7 +115,14 @@ pub fn open(objects: Vec<Value>, refuses: &dyn Fn(&Value) -> Option<String>) -> 
             namespace: id.namespace.map(str::to_owned),
             type_: Some(type_),
         });
-        unpack(&envelope, (source, object), refuses, &mut seen, &mut opened);
+        unpack(
+            &envelope,
+            (source, object),
+            refuses,
+            reorder,
+            &mut seen,
+            &mut opened,
+        );
     }
     opened
 }
@@ -105,6 +152,7 @@ fn unpack(
     envelope: &Arc<EnvelopeIdentifier>,
     (source, object): (usize, Value),
     refuses: &dyn Fn(&Value) -> Option<String>,
+    reorder: Reorder,
     seen: &mut HashMap<String, String>,
     opened: &mut Opened,
 ) {
@@ -130,6 +178,7 @@ fn unpack(
     };
     let mut entries: Vec<_> = data.into_iter().collect();
     entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
+    reorder(&mut entries);
     for (name, manifest) in entries {
         let id = ObjectId::of(&manifest);
         let fault =

@@ -37,7 +37,7 @@ use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
-pub use envelope::{Opened, OpenedPart, envelopes, is_vouched, open, placed};
+pub use envelope::{Opened, OpenedPart, envelopes, is_vouched, open, open_in_key_order, placed};
 pub use error::{OverrideName, RenderError};
 pub use idle::Placed;
 pub use object::{ObjectId, is_cluster_scoped};

@@ -9,7 +9,7 @@ mod read;
 mod write;
 
 use serde_json::Value;
-use windlass_plan::selection::sanitise::sanitise;
+use windlass_plan::selection::authored;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 pub use self::check::check;
@@ -27,7 +27,7 @@ pub struct Object {
 
 impl Object {
     fn new(mut manifest: Value) -> Self {
-        sanitise(&mut manifest);
+        authored::enveloped(&mut manifest);
         Self {
             id: Manifest::of_snapshot(manifest.clone()).id,
             manifest,
@@ -43,7 +43,7 @@ pub fn is_same<'a>(
     manifests.len() == objects.len()
         && manifests.into_iter().all(|manifest| {
             let mut stored = manifest.object.clone();
-            sanitise(&mut stored);
+            authored::enveloped(&mut stored);
             objects.iter().any(|object| object.manifest == stored)
         })
 }

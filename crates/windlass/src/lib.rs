@@ -19,6 +19,7 @@ mod hook;
 mod hub;
 mod join;
 mod leave;
+mod left_out;
 mod listen;
 mod listing;
 mod log;

@@ -33,7 +33,7 @@ use crate::connection::Connection;
 use crate::output::{Output, fleet_name};
 use crate::placeable::Placeable;
 use crate::reference::{PLACEMENTS, Reference};
-use crate::{status, unreadable};
+use crate::{left_out, status, unreadable};
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:
@@ -69,7 +69,7 @@ pub struct Args {
     /// Show the manifests as each cluster would get them.
     #[arg(long, env = "WINDLASS_MANIFESTS")]
     manifests: bool,
-    /// Show every cluster, including all that are not picked.
+    /// Show every cluster, including all that are not picked, and all that is left out.
     #[arg(long, env = "WINDLASS_ALL")]
     all: bool,
     /// Use the same values as the hub.
@@ -123,6 +123,9 @@ pub struct View {
     pub deletions: Vec<Deletion>,
     /// What was passed over in the manifest, or could not be read.
     pub warnings: Vec<String>,
+    /// The placement as it would be.
+    #[serde(skip)]
+    placement: Arc<Placement>,
 }
 
 /// The complete output for a placement.
@@ -130,6 +133,9 @@ pub struct View {
 struct Report<'a> {
     #[serde(flatten)]
     view: &'a View,
+    /// What the selectors match and clusters don't get.
+    #[serde(rename = "leftOut")]
+    left_out: Vec<left_out::Row>,
     /// Requests that were sent to the hub, by verb.
     requests: BTreeMap<String, u64>,
 }
@@ -176,6 +182,7 @@ impl View {
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
+        let placement = Arc::clone(&live.picture.placement);
         let mut preview = preview::preview(&live, clock::now());
         // These decisions are about stand-ins.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
@@ -192,6 +199,7 @@ impl View {
             switch_to_apply: Vec::new(),
             deletions: deletions.objects,
             warnings: deletions.warnings,
+            placement,
         })
     }
 
@@ -200,6 +208,7 @@ impl View {
         live: HubState,
         others: Vec<Proposal>,
     ) -> Result<Self, Failure> {
+        let placement = Arc::clone(&live.picture.placement);
         let mut warnings = Vec::new();
         // Simulating a rollout over a large fleet takes seconds.
         let simulate = move || {
@@ -223,6 +232,7 @@ impl View {
             switch_to_apply,
             deletions: deletions.objects,
             warnings,
+            placement,
         })
     }
 
@@ -296,7 +306,14 @@ async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Fail
 pub async fn run(args: Args) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.placeable.filter()?);
     let (client, input) = input(&args, &registry).await?;
-    let mut view = View::read(&client, input, &args.set, filter).await?;
+    let mut view = View::read(&client, input, &args.set, filter.clone()).await?;
+    let mut left_out = Vec::new();
+    if view.preview.decided.is_some() || view.outline.is_some() {
+        match left_out::read(&client, &view.placement, filter).await {
+            Ok(rows) => left_out = rows,
+            Err(warning) => view.warnings.push(warning),
+        }
+    }
     if !args.manifests {
         view.leave_out_manifests();
     }
@@ -310,12 +327,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             let outline = view.outline.as_ref().map(outline::text).transpose()?;
             text::of(preview, &view.warnings, all)
                 + &outline.unwrap_or_default()
+                + &left_out::text(&left_out, all)
                 + &view.switch_text()
         }
     };
     let text = text + &deletions::text(&view.deletions, all);
     let report = Report {
         view: &view,
+        left_out,
         requests: requests(&registry),
     };
     args.output

@@ -31,8 +31,10 @@ use self::placement::{of_clusters, of_placements};
 use self::target::{KindNames, Target};
 use crate::cli::{self, Failure, api_failure};
 use crate::connection::Connection;
+use crate::left_out;
 use crate::listing::{self, Listing, Row};
 use crate::output::Output;
+use crate::placeable::Placeable;
 use crate::reference::{PLACEMENTS, Reference};
 use crate::unreadable::{self, Entry, print_list};
 
@@ -72,6 +74,12 @@ pub struct Args {
     /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = cli::seconds)]
     timeout: Option<Duration>,
+    /// For the list of what is left out.
+    #[command(
+        flatten,
+        next_help_heading = "With --output wide, use the same values as the hub"
+    )]
+    placeable: Placeable,
 }
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
@@ -320,6 +328,11 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
     let mut text = of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown;
     if args.output == Output::Wide {
         text += &format!("\n{}", placement::resources(&placement));
+        text += &match left_out::read(client, &placement, args.placeable.filter()?).await {
+            Ok(rows) => left_out::text(&rows, true),
+            // Who may read placements alone sees the note in the status.
+            Err(why) => format!("\n{}\n", crate::table::line(&why)),
+        };
     }
     if args.output.is_text() {
         text += &idle::read(client, std::slice::from_ref(&placement), Among::Some).await?;

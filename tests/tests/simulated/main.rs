@@ -7,6 +7,7 @@
 )]
 
 mod architecture;
+mod authored;
 mod bad_input;
 mod causes;
 mod clusters;
@@ -37,6 +38,7 @@ mod versions;
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         architecture::tests(),
+        authored::tests(),
         bad_input::tests(),
         causes::tests(),
         clusters::tests(),

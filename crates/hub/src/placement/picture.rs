@@ -13,6 +13,7 @@ use windlass_plan::placement::runs::wants_latest;
 use windlass_plan::placement::status::{contents_shown, selected_before};
 use windlass_plan::placement::status_copy::problem;
 use windlass_plan::selection::error::SelectError;
+use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_rollout::run::is_initialized;
@@ -21,7 +22,7 @@ use super::actor::Actor;
 use super::state::State;
 use crate::caches::BY_PLACEMENT;
 use crate::observe::rolled_up;
-use crate::select::Known;
+use crate::select::{Known, waiting_in};
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
@@ -211,6 +212,7 @@ impl Actor {
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
         let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
+        let waiting = left_out::note(waiting_in(latest, &selection, hash).iter());
         // If an update run needs the latest content, its snapshot does not wait.
         let mut runs = picture.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
@@ -233,6 +235,7 @@ impl Actor {
         picture.manifests.clone_from(&selection.manifests);
         picture.hash = hash;
         picture.idle.clone_from(&selection.idle);
+        picture.idle.extend(waiting);
         picture.kept.clone_from(&selected.kept);
         picture.snapshot_waits = wait.is_some();
         picture.refused = self.refused(&key, None, wait.is_some());

@@ -10,6 +10,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 use windlass_api::addon::Addon;
+use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::is_name;
@@ -28,6 +29,7 @@ use windlass_plan::placement::protection::{Protected, is_protected};
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
+use windlass_plan::selection::left_out::{LeftOut, note};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
@@ -42,7 +44,7 @@ use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::api_in;
 use crate::members::facts::heartbeat_every;
-use crate::select::{Resources, unanswered};
+use crate::select::{Resources, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -348,6 +350,65 @@ pub(super) async fn select(
     filter: ApiFilter,
     groups: &Groups,
 ) -> Result<Protected, SelectError> {
+    let (resources, found, _) = find(client, key, placement, filter, groups).await?;
+    let completed = complete(&resources, placement, found, groups).await;
+    Ok(completed.map_err(|error| unanswered(&error))?.0)
+}
+
+/// The objects and fields that the selectors of a placement match and that clusters don't get, sorted by reason.
+///
+/// # Errors
+/// Why the selected resources are unknown.
+pub async fn left_out(
+    client: &Client,
+    placement: &Placement,
+    filter: ApiFilter,
+) -> Result<Vec<LeftOut>, SelectError> {
+    let (key, failed) = (ObjectKey::of(placement), |error: ApiError| {
+        unanswered(&error)
+    });
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+    let groups = Groups::of(&readable(snapshots(client, &key, &label).await).map_err(failed)?);
+    let filter = filter.with_renders(renders(client).await.map_err(failed)?);
+    let (resources, found, mut all) = find(client, &key, placement, filter, &groups).await?;
+    let completed = complete(&resources, placement, found, &groups).await;
+    all.extend(completed.map_err(failed)?.1);
+    all.extend(resources.of_excluded_kinds(&key).await.map_err(failed)?);
+    all.stable_sort_by(Ord::cmp);
+    Ok(all)
+}
+
+/// The selection with the held objects, as the latest snapshot has it or the next one will; and what waits for the
+/// next one.
+async fn complete(
+    resources: &Resources,
+    placement: &Placement,
+    found: Selection,
+    groups: &Groups,
+) -> Result<(Protected, Vec<LeftOut>), ApiError> {
+    let (key, latest) = (
+        ObjectKey::of(placement),
+        groups.latest().map(|(_, group)| group),
+    );
+    let mut all = resources
+        .with_held(placement, latest, Arc::new(found))
+        .await?;
+    let hash = resources.hash_in(&key, latest, &all.selection).await?;
+    let waiting = waiting_in(latest, &all.selection, hash);
+    let selection = Arc::make_mut(&mut all.selection);
+    selection.hash = hash;
+    selection.idle.extend(note(waiting.iter()));
+    Ok((all, waiting))
+}
+
+/// What the selectors find once the first lists have arrived, and what the rules leave out.
+async fn find(
+    client: &Client,
+    key: &ObjectKey,
+    placement: &Placement,
+    filter: ApiFilter,
+    groups: &Groups,
+) -> Result<(Resources, Selection, Vec<LeftOut>), SelectError> {
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
     let resources = Resources::within(
@@ -358,22 +419,16 @@ pub(super) async fn select(
         Arc::new(move |_: &ObjectKey| notifier.notify_one()),
     );
     let until = clock::monotonic() + LONGEST;
+    let (selectors, before) = (
+        &placement.spec.resource_selectors,
+        selected_before(placement),
+    );
     loop {
-        let selection = resources
-            .select(
-                key,
-                &placement.spec.resource_selectors,
-                selected_before(placement),
-                groups.renders(),
-            )
+        let found = resources
+            .select_and_list(key, selectors, before, groups.renders())
             .await;
-        let Err(SelectError::Pending(what)) = selection else {
-            let latest = groups.latest().map(|(_, group)| group);
-            let all = resources.with_held(placement, latest, Arc::new(selection?));
-            let mut all = all.await.map_err(|error| unanswered(&error))?;
-            let hash = resources.hash_in(key, latest, &all.selection).await;
-            Arc::make_mut(&mut all.selection).hash = hash.map_err(|error| unanswered(&error))?;
-            return Ok(all);
+        let Err(SelectError::Pending(what)) = found else {
+            return found.map(|(selection, left_out)| (resources, selection, left_out));
         };
         tokio::select! {
             biased;

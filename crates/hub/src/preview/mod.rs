@@ -45,7 +45,7 @@ use windlass_scheduler::Schedule;
 use windlass_status::freshness::lag;
 
 pub use self::deleting::{Deleting, Leaving, Outcome};
-pub use self::live::{Proposal, read, with_assumed_heartbeats};
+pub use self::live::{Proposal, left_out, read, with_assumed_heartbeats};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::timing::timing_warning;

@@ -83,7 +83,11 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
         source: manifest.source.clone(),
     };
     let origins: Vec<Origin> = selection.manifests.iter().map(origin).collect();
-    let opened = render::open(objects, &origins, &live.filter);
+    let stored = live.picture.groups.by_name(&latest.name);
+    let opened = match stored {
+        Some((_, group)) => render::open_stored(group, objects, &origins, &live.filter),
+        None => render::open(objects, &origins, &live.filter),
+    };
     Content {
         placement: live.picture.key(),
         name: latest.name.clone(),

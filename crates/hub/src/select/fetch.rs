@@ -16,9 +16,10 @@ use windlass_member::ignored::{self, without_replicas};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::former::Former;
+use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::written::Written;
-use windlass_plan::selection::{former, renders, sanitise};
+use windlass_plan::selection::{authored, former, renders, sanitise};
 use windlass_render::manifest::{Manifest, ManifestId, Source};
 use windlass_status::digest::Digest;
 
@@ -39,7 +40,11 @@ pub(super) struct Entry {
     pub(super) manifest: Option<Arc<Manifest>>,
     /// Whether Kubernetes' own controllers have created it.
     pub(super) is_by_controllers: bool,
+    /// Whether a person has written it. This matters only for objects that clusters usually create themselves.
+    pub(super) is_hand_written: bool,
     pub(super) former: Option<Former>,
+    /// Its fields that are not placed.
+    pub(super) left_out: Vec<LeftOut>,
 }
 
 /// An object on the hub in the form in which it is placed.
@@ -282,25 +287,30 @@ impl Store {
         let key = ObjectKey::of(live);
         let (uid, version) = (live.uid(), live.resource_version());
         // The object may have changed since its metadata was seen.
-        let passed_over = self.filter.passes_over(&chosen.kind, &live.metadata);
+        let is_skipped = self.filter.skips(&chosen.kind, &live.metadata).is_some();
         let mut object = serde_json::to_value(live).unwrap_or_default();
         let written = Written::of(live);
-        let (manifest, former) = if passed_over {
-            (None, None)
+        let (manifest, former, left_out) = if is_skipped {
+            (None, None, Vec::new())
         } else {
             // Objects in lists lack these two fields.
             object["apiVersion"] = chosen.resource.api_version.clone().into();
             object["kind"] = chosen.resource.kind.clone().into();
-            sanitise::selected(&mut object);
+            let mut sanitised = object.clone();
+            sanitise::selected(&mut sanitised);
             if live.labels().contains_key(labels::ADDON) {
-                renders::note_owner(&mut object, live.owner_references());
+                renders::note_owner(&mut sanitised, live.owner_references());
             }
-            let (manifest, former) = former::keep(&written, object);
+            let forms = former::forms(&written, &object, sanitised);
             let source = live
                 .uid()
                 .map(|uid| Source::new(&uid, live.metadata.generation));
-            (Some(Arc::new(manifest.made_from(source))), former)
+            let manifest = Arc::new(forms.manifest.made_from(source));
+            (Some(manifest), forms.former, forms.left_out)
         };
+        let is_hand_written = manifest
+            .as_ref()
+            .is_some_and(|manifest| authored::is_hand_written(&written, &manifest.object));
         let mut state = self.state.lock();
         let of_kind = state.entries.entry((*chosen.kind).clone()).or_default();
         // The object that others use is shared if only data has changed that is not placed.
@@ -319,7 +329,9 @@ impl Store {
             version,
             manifest: same.or(manifest),
             is_by_controllers: written.is_by_controllers(),
+            is_hand_written,
             former,
+            left_out,
         });
         of_kind.insert(key, Arc::clone(&entry));
         entry

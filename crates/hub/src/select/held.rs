@@ -18,6 +18,7 @@ use windlass_plan::content::sources_of;
 use windlass_plan::placement::protection::{Protected, is_protected, missing};
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::selection::chosen::Meta;
+use windlass_plan::selection::former::Edition;
 use windlass_plan::selection::held::{self, Judge, Sighting, Verdict, Why};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{matcher, sanitise};
@@ -236,7 +237,10 @@ impl Resources {
             found.manifests.as_slice().into()
         } else {
             let parts = self.read_parts(placement, group).await?;
-            holds.with(placement, |slot| slot.open(parts, found)).into()
+            let edition = Edition::of(group.master.as_deref());
+            holds
+                .with(placement, |slot| slot.open(parts, edition, found))
+                .into()
         };
         holds.with(placement, |slot| {
             slot.contents.insert(hash.to_owned(), Arc::clone(&objects));
@@ -383,7 +387,12 @@ impl Slot {
     }
 
     /// The objects in the parts of a snapshot. Those that have not changed are shared with the selection.
-    fn open(&mut self, parts: Vec<Snapshot>, found: &Selection) -> Vec<Arc<Manifest>> {
+    fn open(
+        &mut self,
+        parts: Vec<Snapshot>,
+        edition: Edition,
+        found: &Selection,
+    ) -> Vec<Arc<Manifest>> {
         let found: HashMap<_, _> = found.manifests.iter().map(|m| (&m.id, m)).collect();
         let mut objects = Vec::new();
         for part in parts {
@@ -394,7 +403,7 @@ impl Slot {
             {
                 let mut object = raw.0;
                 // Other hubs store more. `hash_in` removes that, too, so a held object makes no new version.
-                if !is_vouched(&object) {
+                if edition != Edition::Latest && !is_vouched(&object) {
                     sanitise::selected(&mut object);
                 }
                 let manifest = Manifest::of_snapshot(object).made_from(source);

@@ -13,6 +13,7 @@
 //! | `current` | whether that matches the API server |
 //! | [`renders`] | envelopes that Addons have created: only complete renders count |
 //! | `fetch` | the selected objects, fetched once per version |
+//! | `excluded` | objects of kinds that are not placed, for commands that list them |
 //! | `held` | objects of the latest snapshot that stay although the selectors no longer find them |
 //! | `stored` | whether a snapshot contains the selection, whichever hub has made it |
 //!
@@ -20,6 +21,7 @@
 //! it can affect, and these select again.
 
 mod current;
+mod excluded;
 mod fetch;
 mod held;
 mod kept;
@@ -38,25 +40,27 @@ use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::addon::RenderedEnvelope;
-use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::collections::StableSort;
 use windlass_api::placement::{ResourceIdentifier, ResourceSelectorTerm};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Change, Discovery, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::interest::{Interests, Object};
+use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::{matcher, order, renders};
 use windlass_render::manifest::ManifestId;
 
 pub use self::fetch::HubObject;
-use self::fetch::{Entry, Store};
+use self::fetch::Store;
 use self::held::Holds;
 pub use self::kept::Known;
 use self::kept::{Basis, Kept};
 use self::pass::Pass;
 use self::stored::Stored;
+pub(crate) use self::stored::waiting_in;
 use self::watches::Watches;
 
 /// Pauses between the checks after a CRD or an APIService has changed. A server serves a new kind a moment after its
@@ -231,6 +235,18 @@ impl Resources {
         remembered: &[ResourceIdentifier],
         placed: Option<&str>,
     ) -> Result<Selection, SelectError> {
+        let found = self.select_and_list(placement, selectors, remembered, placed);
+        Ok(found.await?.0)
+    }
+
+    /// As [`Self::select`], with what the selectors match and the rules leave out.
+    pub(crate) async fn select_and_list(
+        &self,
+        placement: &ObjectKey,
+        selectors: &[ResourceSelectorTerm],
+        remembered: &[ResourceIdentifier],
+        placed: Option<&str>,
+    ) -> Result<(Selection, Vec<LeftOut>), SelectError> {
         let inner = &*self.inner;
         crate::observe::selects();
         #[cfg(test)]
@@ -252,31 +268,23 @@ impl Resources {
         let vanished = fetch::vanished(&chosen, &entries);
         inner.holds.note_vanished(placement, vanished);
         inner.watches.keep_only(placement, &pass.kinds());
-        let is_placed = |entry: &&Arc<Entry>| {
-            let manifest = entry.manifest.as_ref();
-            manifest.is_some_and(|manifest| {
-                !entry.is_by_controllers || pass::has(remembered, &manifest.id)
-            })
-        };
-        let wanted = || entries.iter().filter(is_placed);
-        let former =
-            wanted().filter_map(|entry| Some((entry.manifest.as_ref()?.id.clone(), entry.former?)));
-        let former = former.collect_map();
-        let manifests = wanted()
-            .filter_map(|entry| entry.manifest.clone())
-            .collect();
+        let (found, former) = pass.placed(&entries);
         inner.store.hold(placement, entries);
         let renders = inner.filter.renders();
-        let mut manifests = renders::settle(placement, manifests, renders)?;
+        let mut manifests = renders::settle(placement, found.clone(), renders)?;
         renders.none_lost(placement, placed)?;
+        pass.note_unlisted(&found, &manifests);
         manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
-        Ok(Selection {
+        let again = pass.is_blind().then_some(BLIND);
+        let (idle, left_out) = pass.finish();
+        let selection = Selection {
             hash: hash_of(&manifests),
             manifests,
-            idle: pass.idle().to_vec(),
-            again: pass.is_blind().then_some(BLIND),
+            idle,
+            again,
             former,
-        })
+        };
+        Ok((selection, left_out))
     }
 
     /// Wakes the placements that select an envelope of an Addon, although the envelope itself has not changed: the
@@ -311,7 +319,9 @@ impl Inner {
         {
             let interests = self.interests.lock();
             for meta in [&change.old, &change.new].into_iter().flatten() {
-                if !self.filter.passes_over(kind, &meta.metadata) {
+                // The status mentions some of the objects that are skipped.
+                let skipped = self.filter.skips(kind, &meta.metadata);
+                if skipped.is_none_or(Reason::is_surprising) {
                     woken.extend(interests.selecting(Object {
                         kind,
                         namespace: meta.metadata.namespace.as_deref(),
@@ -390,6 +400,16 @@ fn group_of<'a>(kind: &GroupVersionKind, change: &'a Change<Meta>) -> Option<&'a
     // The names of both contain their group: widgets.example.com, v1.example.com.
     let (_, group) = change.key.name.split_once('.').filter(|_| defines_kinds)?;
     Some(group)
+}
+
+fn id_of(kind: &GroupVersionKind, meta: &Meta) -> ManifestId {
+    ManifestId {
+        group: kind.group.clone(),
+        version: kind.version.clone(),
+        kind: kind.kind.clone(),
+        namespace: meta.namespace(),
+        name: meta.name_any(),
+    }
 }
 
 fn crd_kind() -> GroupVersionKind {

@@ -1,7 +1,6 @@
 //! One selection for a placement: joins its watches, checks its selectors, and chooses its objects.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::sync::Arc;
 
 use kube::ResourceExt;
 use kube::core::GroupVersionKind;
@@ -12,10 +11,9 @@ use windlass_cluster::{ApiError, Cache};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::interest::Interest;
-use windlass_plan::selection::local::Certificates;
+use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::matcher::{Choice, Term, is_namespace};
 use windlass_plan::selection::rules::is_endpoints;
-use windlass_plan::selection::written::is_created_for;
 use windlass_render::manifest::ManifestId;
 
 use super::watches::State;
@@ -23,6 +21,7 @@ use super::{Inner, api_service_kind, crd_kind};
 use crate::select::unanswered;
 
 mod failing;
+mod pick;
 
 pub(super) struct Pass<'a> {
     inner: &'a Inner,
@@ -38,6 +37,12 @@ pub(super) struct Pass<'a> {
     absent: HashSet<GroupVersionKind>,
     /// The earlier selection of the placement.
     remembered: &'a [ResourceIdentifier],
+    /// What the selectors match and the rules skip.
+    left_out: Vec<LeftOut>,
+    /// Chosen objects that are placed only if a person has written them, and why they are skipped otherwise.
+    doubtful: HashMap<ManifestId, Reason>,
+    /// The objects that a selector names.
+    named: HashSet<ManifestId>,
 }
 
 /// A selector, with what the server reports about its kind.
@@ -68,17 +73,15 @@ impl<'a> Pass<'a> {
             idle: Vec::new(),
             absent: HashSet::new(),
             remembered,
+            left_out: Vec::new(),
+            doubtful: HashMap::new(),
+            named: HashSet::new(),
         }
     }
 
     /// Whether no watch reports some relevant change, so that the hub must select again after a while.
     pub(super) fn is_blind(&self) -> bool {
         !self.absent.is_empty()
-    }
-
-    /// Messages about selectors that match nothing, with the reason.
-    pub(super) fn idle(&self) -> &[String] {
-        &self.idle
     }
 
     /// The namespace that a namespaced placement is confined to (docs/design.md#one-namespace).
@@ -159,23 +162,6 @@ impl<'a> Pass<'a> {
             Some(message) => Err(SelectError::User(message.clone())),
             None => Ok(self.without_created(chosen)),
         }
-    }
-
-    /// Omits objects that a controller has created for another selected object: the cluster's controller does the
-    /// same.
-    fn without_created(&self, mut chosen: Vec<Chosen>) -> Vec<Chosen> {
-        let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
-        let uids: HashSet<String> = metas.filter_map(|meta| meta.uid()).collect();
-        let certificates = Certificates::among(&chosen);
-        for of_kind in &mut chosen {
-            let kind = Arc::clone(&of_kind.kind);
-            of_kind.metas.retain(|meta| {
-                !(is_created_for(meta.owner_references(), |uid| uids.contains(uid))
-                    || certificates.make(&kind, meta))
-                    || has(self.remembered, &id_of(&kind, meta))
-            });
-        }
-        chosen
     }
 
     /// Registers what must wake the placement. Without `namespaces`, the earlier ones still apply.
@@ -348,11 +334,9 @@ impl<'a> Pass<'a> {
             if scope == SelectionScope::NamespaceWithResourceSelectors {
                 bounding = Some(term);
             }
-            for name in self
-                .objects(&term.kind, None, &term.choice)
-                .iter()
-                .map(|m| m.name_any())
-            {
+            let mut matching = self.matching(&term.kind, None, &term.choice);
+            matching.retain(|meta| meta.metadata.deletion_timestamp.is_none());
+            for name in matching.iter().map(|meta| meta.name_any()) {
                 self.refuse_reserved(term, &name)?;
                 match scope {
                     SelectionScope::NamespaceOnly => {}
@@ -367,12 +351,14 @@ impl<'a> Pass<'a> {
         let placement = &self.placement.name;
         let within = found.iter().find(|found| found.known.namespaced);
         let problem = match (bounding, within, bounds.len()) {
-            (None, _, _) | (_, _, 1) | (_, None, 0) => None,
+            (None, _, _) | (_, _, 1) => None,
+            (Some(term), None, 0) => Some(no_namespace(term)),
             (Some(term), Some(Found { term: within, .. }), 0) => Some(format!(
                 "cannot select namespace-scoped resource {}/{} without a selected namespace (either missing \
-                 NamespaceWithResourceSelectors mode or namespace selector matched no namespaces); {term}: there is no \
-                 such namespace on the hub; create it or correct the selector",
-                within.kind.group, within.kind.kind
+                 NamespaceWithResourceSelectors mode or namespace selector matched no namespaces); {}",
+                within.kind.group,
+                within.kind.kind,
+                no_namespace(term)
             )),
             (Some(term), _, several) => Some(format!(
                 "NamespaceWithResourceSelectors mode requires exactly one namespace, but {several} namespaces were \
@@ -520,95 +506,18 @@ impl<'a> Pass<'a> {
             retry: true,
         })
     }
-
-    /// The objects of a kind that a selector chooses, without those that are skipped.
-    fn pick(
-        &mut self,
-        known: &KnownKind,
-        namespace: Option<&str>,
-        term: &Term,
-        choice: &Choice,
-    ) -> Option<Chosen> {
-        let kind = Arc::new(kind_of(known));
-        let metas = self.objects(&kind, namespace, choice);
-        for meta in &metas {
-            let key = ObjectKey::of(&**meta);
-            let what = format!("{} {key}", kind.kind);
-            let claim = (kind.group.clone(), kind.kind.clone(), key);
-            if let Some(other) = self.claims.insert(claim, term.clone()) {
-                self.twice.insert(format!(
-                    "{what} is selected by both {other} and {term}; selectors must not overlap, so narrow one of \
-                     them"
-                ));
-            }
-        }
-        let cache = self.used.get(&kind)?;
-        let population = namespace.map_or_else(|| cache.len(), |n| cache.in_namespace(n).len());
-        (!metas.is_empty()).then(|| Chosen {
-            kind,
-            resource: known.resource.clone(),
-            namespace: namespace.map(str::to_owned),
-            metas,
-            population,
-        })
-    }
-
-    fn objects(
-        &self,
-        kind: &GroupVersionKind,
-        namespace: Option<&str>,
-        choice: &Choice,
-    ) -> Vec<Arc<Meta>> {
-        let Some(cache) = self.used.get(kind) else {
-            return Vec::new();
-        };
-        let mut objects = match (choice, namespace) {
-            (Choice::Name(name), _) => {
-                let namespace = namespace.unwrap_or_default();
-                cache
-                    .get(&ObjectKey::namespaced(namespace, name))
-                    .into_iter()
-                    .collect()
-            }
-            (_, Some(namespace)) => cache.in_namespace(namespace),
-            (_, None) => cache.list(),
-        };
-        let services = is_endpoints(kind)
-            .then(|| self.used.get(&service_kind()))
-            .flatten();
-        objects.retain(|meta| {
-            choice.picks(&meta.name_any(), meta.labels())
-                && !self.inner.filter.passes_over(kind, &meta.metadata)
-                && services.is_none_or(|services| services.get(&ObjectKey::of(&**meta)).is_none())
-        });
-        objects
-    }
 }
 
-fn kind_of(known: &KnownKind) -> GroupVersionKind {
+fn no_namespace(term: &Term) -> String {
+    format!(
+        "NamespaceWithResourceSelectors mode requires exactly one namespace, but no namespaces were selected; \
+         {term}: there is no such namespace on the hub; create it or correct the selector"
+    )
+}
+
+pub(super) fn kind_of(known: &KnownKind) -> GroupVersionKind {
     let resource = &known.resource;
     GroupVersionKind::gvk(&resource.group, &resource.version, &resource.kind)
-}
-
-fn id_of(kind: &GroupVersionKind, meta: &Meta) -> ManifestId {
-    ManifestId {
-        group: kind.group.clone(),
-        version: kind.version.clone(),
-        kind: kind.kind.clone(),
-        namespace: meta.namespace(),
-        name: meta.name_any(),
-    }
-}
-
-/// Whether an object is in the earlier selection, in any version.
-pub(super) fn has(remembered: &[ResourceIdentifier], id: &ManifestId) -> bool {
-    remembered.iter().any(|before| {
-        before.name == id.name
-            && before.kind == id.kind
-            && before.group.as_deref().unwrap_or_default() == id.group
-            && before.namespace.as_deref().unwrap_or_default()
-                == id.namespace.as_deref().unwrap_or_default()
-    })
 }
 
 /// Kinds in any version.

@@ -6,6 +6,9 @@
 //! | that of the selection, in KubeFleet's or in the earlier form | it contains the selection |
 //! | any other | its objects are compared, in any order and parts. In a snapshot by earlier rules, an object may also have the form of those rules |
 //!
+//! Earlier rules left out some things that people write, such as node ports. These wait for the next version. If
+//! somebody changes one of them while this process runs, that makes the next version.
+//!
 //! The replicas of a workload with a selected autoscaler don't count. The autoscaler also sets them on the hub, and
 //! clusters don't apply them. Neither does `creationTimestamp: null`, which API servers before Kubernetes 1.34 add to
 //! templates. Otherwise, an upgrade of the hub cluster would create a new version of every workload.
@@ -21,9 +24,10 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_member::ignored::{self, without_replicas};
-use windlass_plan::selection::former::Rules;
+use windlass_plan::selection::former::Edition;
+use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::outcome::Selection;
-use windlass_plan::selection::sanitise;
+use windlass_plan::selection::{sanitise, waiting};
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
@@ -32,9 +36,13 @@ use windlass_status::kubefleet::{earlier_digest, earlier_hash, is_namespace};
 use super::Resources;
 use crate::caches::scoped::api_in;
 
-/// By placement: the UID of the last checked snapshot, and its content.
+/// What is known about the last checked snapshot of each placement, with the snapshot's UID.
 #[derive(Default)]
-pub(super) struct Stored(Mutex<HashMap<ObjectKey, (String, Held)>>);
+pub(super) struct Stored {
+    held: Mutex<HashMap<ObjectKey, (String, Held)>>,
+    /// The digests of the objects that waited for the next version at the first check.
+    waiting: Mutex<HashMap<ObjectKey, (String, Vec<Digest>)>>,
+}
 
 /// The content of a snapshot.
 #[derive(Clone)]
@@ -58,9 +66,11 @@ struct HeldObject {
 }
 
 impl Held {
-    fn of(objects: Vec<Value>) -> Self {
+    fn of(objects: Vec<Value>, edition: Edition) -> Self {
         let objects = objects.into_iter().map(|mut object| {
-            sanitise::selected(&mut object);
+            if edition != Edition::Latest {
+                sanitise::selected(&mut object);
+            }
             let manifest = Manifest::of_snapshot(object);
             let held = HeldObject {
                 digest: manifest.digest,
@@ -73,7 +83,7 @@ impl Held {
     }
 
     /// Whether a snapshot that was made by these rules contains the current selection.
-    fn is(&self, selection: &Selection, rules: Rules) -> bool {
+    fn is(&self, selection: &Selection, edition: Edition) -> bool {
         let objects = match self {
             Self::Selection { contents: held, .. } => return *held == contents(selection),
             Self::Objects(objects) => objects,
@@ -83,7 +93,7 @@ impl Held {
         for manifest in &selection.manifests {
             let former = selection.former.get(&manifest.id);
             let by_rules = match former {
-                Some(former) => former.by(rules, manifest.digest),
+                Some(former) => former.in_edition(edition, manifest.digest),
                 None => Some(manifest.digest),
             };
             let Some(held) = objects.get(&manifest.id) else {
@@ -156,17 +166,30 @@ fn contents(selection: &Selection) -> Digest {
 
 impl Stored {
     fn known(&self, placement: &ObjectKey, uid: &str) -> Option<Held> {
-        let known = self.0.lock();
+        let known = self.held.lock();
         let (of, held) = known.get(placement)?;
         (of == uid).then(|| held.clone())
     }
 
     fn note(&self, placement: &ObjectKey, uid: String, held: Held) {
-        self.0.lock().insert(placement.clone(), (uid, held));
+        self.held.lock().insert(placement.clone(), (uid, held));
+    }
+
+    /// Whether somebody has changed an object that waits for the next version since the first check of a snapshot.
+    fn is_edited(&self, placement: &ObjectKey, uid: &str, now: Vec<Digest>) -> bool {
+        let mut waiting = self.waiting.lock();
+        match waiting.get(placement) {
+            Some((of, first)) if of == uid => *first != now,
+            _ => {
+                waiting.insert(placement.clone(), (uid.to_owned(), now));
+                false
+            }
+        }
     }
 
     pub(super) fn forget(&self, placement: &ObjectKey) {
-        self.0.lock().remove(placement);
+        self.held.lock().remove(placement);
+        self.waiting.lock().remove(placement);
     }
 }
 
@@ -191,7 +214,10 @@ impl Resources {
     ) -> Result<Vec<Snapshot>, ApiError> {
         let parts = self.parts(group).await?;
         let uid = group.master.as_ref().and_then(|master| master.uid());
-        let held = Held::of(objects_in(parts.clone()));
+        let held = Held::of(
+            objects_in(parts.clone()),
+            Edition::of(group.master.as_deref()),
+        );
         let stored = &self.inner.stored;
         stored.note(placement, uid.unwrap_or_default(), held);
         Ok(parts)
@@ -217,6 +243,11 @@ impl Resources {
         let stored = &self.inner.stored;
         let master = group.master.as_ref();
         let uid = master.and_then(|master| master.uid()).unwrap_or_default();
+        let edition = Edition::of(group.master.as_deref());
+        let is_edited = edition != Edition::Latest && {
+            let waiting = waiting::objects(selection, edition).map(|manifest| manifest.digest);
+            stored.is_edited(placement, &uid, waiting.collect())
+        };
         if is_hash_of(reported, selection) {
             let is_noted =
                 |held| matches!(held, Held::Selection { hash, .. } if hash == selection.hash);
@@ -232,17 +263,28 @@ impl Resources {
         let held = match stored.known(placement, &uid) {
             Some(held) => held,
             None => {
-                let held = Held::of(objects_in(self.parts(group).await?));
+                let held = Held::of(objects_in(self.parts(group).await?), edition);
                 stored.note(placement, uid, held.clone());
                 held
             }
         };
-        let rules = Rules::of(master.map(|master| &**master));
-        Ok(if held.is(selection, rules) {
+        Ok(if !is_edited && held.is(selection, edition) {
             reported
         } else {
             selection.hash
         })
+    }
+}
+
+/// What waits for the next version, if `hash` from [`Resources::hash_in`] is that of the latest snapshot.
+pub(crate) fn waiting_in(
+    latest: Option<&Group>,
+    selection: &Selection,
+    hash: Digest,
+) -> Vec<LeftOut> {
+    match latest.filter(|group| group.hash() == Some(&hash.to_string())) {
+        Some(group) => waiting::left_out(selection, Edition::of(group.master.as_deref())),
+        None => Vec::new(),
     }
 }
 

@@ -270,8 +270,8 @@ async fn a_namespace_comes_with_what_may_be_placed() {
         .collect();
     assert_eq!(
         whole.len(),
-        7,
-        "one for each object selected, and for the token: {whole:?}"
+        9,
+        "one for each object selected, and for the two whose managed fields decide: {whole:?}"
     );
     assert!(
         !requests

@@ -8,12 +8,19 @@ use windlass_api::collections::CollectMap;
 use windlass_render::ObjectId;
 use windlass_render::manifest::{ManifestId, is_own};
 
+use super::authored::has_content;
+use super::former::Edition;
 use super::rules::ApiFilter;
 
 impl ApiFilter {
     /// Why a manifest in an envelope is not placed.
     #[must_use]
     pub fn refuses_enveloped(&self, manifest: &Value) -> Option<String> {
+        self.refuses_in(Edition::Latest, manifest)
+    }
+
+    /// Why a manifest in an envelope of a snapshot is not placed.
+    pub(crate) fn refuses_in(&self, edition: Edition, manifest: &Value) -> Option<String> {
         let id = ObjectId::of(manifest);
         let kind = GroupVersionKind::gvk(id.group, id.version, id.kind);
         if id.group.is_empty() && id.kind == "Namespace" && self.is_reserved(id.name) {
@@ -31,7 +38,13 @@ impl ApiFilter {
         }
         // A claim in an envelope is not bound to a volume on the hub.
         let is_claim = id.group.is_empty() && id.kind == "PersistentVolumeClaim";
-        (!is_claim && self.passes_over(&kind, &meta_of(&id, manifest))).then(|| {
+        let meta = meta_of(&id, manifest);
+        // Whatever an envelope contains, an author has written it.
+        let is_skipped = match edition == Edition::Latest && has_content(manifest) {
+            true => self.skips(&kind, &meta).is_some(),
+            false => self.passes_over(&kind, &meta),
+        };
+        (!is_claim && is_skipped).then(|| {
             format!("each cluster, or the hub, creates {id} itself, so it can't be placed")
         })
     }
@@ -56,8 +69,8 @@ fn meta_of(id: &ObjectId<'_>, manifest: &Value) -> ObjectMeta {
         name: Some(id.name.to_owned()),
         labels: labels.map(|labels| {
             labels
-                .keys()
-                .map(|key| (key.clone(), String::new()))
+                .iter()
+                .map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned()))
                 .collect_map()
         }),
         owner_references: owners.map(|owners| vec![OwnerReference::default(); owners.len()]),

@@ -7,34 +7,63 @@ use windlass_api::scoped::SnapshotMeta;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
-use super::local;
+use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::written::Written;
+use super::{authored, local};
 
 /// The number of the current selection rules. The annotation [`labels::SELECTION_RULES`] of a snapshot contains the
 /// number of its own.
-pub const RULES: &str = "3";
+pub const RULES: &str = "4";
 
-/// Rules of a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rules {
+/// The selection rules of a snapshot, oldest first. They also decide how its envelopes are opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Edition {
     /// The rules of KubeFleet and of early hubs: they also place what the hub's own cluster has written.
     First,
     /// These rules place what software other than Kubernetes has written for the hub's cluster.
     Second,
+    /// These rules leave out node ports, volumes, endpoints and more, even if people have written them.
+    Third,
     /// The current rules.
     Latest,
 }
 
-impl Rules {
+impl Edition {
     /// Of a snapshot's master.
+    #[must_use]
     pub fn of(master: Option<&SnapshotMeta>) -> Self {
         let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
         let named = annotations.and_then(|annotations| annotations.get(labels::SELECTION_RULES));
         match named.map(String::as_str) {
             None => Self::First,
             Some("2") => Self::Second,
+            Some("3") => Self::Third,
             Some(_) => Self::Latest,
+        }
+    }
+}
+
+/// Rules of a snapshot. Unlike [`Edition`], this can't tell the third rules from later ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rules {
+    /// See [`Edition::First`].
+    First,
+    /// See [`Edition::Second`].
+    Second,
+    /// Any later rules.
+    Latest,
+}
+
+impl Rules {
+    /// Of a snapshot's master.
+    #[deprecated(note = "use `Edition::of`")]
+    pub fn of(master: Option<&SnapshotMeta>) -> Self {
+        match Edition::of(master) {
+            Edition::First => Self::First,
+            Edition::Second => Self::Second,
+            Edition::Third | Edition::Latest => Self::Latest,
         }
     }
 }
@@ -42,30 +71,71 @@ impl Rules {
 /// The earlier forms of an object that the current rules store differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Former {
-    /// According to the first rules; none if they did not place it.
-    first: Option<Digest>,
-    /// According to the second rules.
+    first: Digest,
     second: Digest,
+    third: Digest,
+    /// The oldest rules that placed the object.
+    since: Edition,
+    /// The rules, from these to the third, that removed a field that is placed today.
+    lacking_from: Edition,
 }
 
 impl Former {
-    /// The digest of the object in a snapshot; none if it is not in there.
-    pub fn by(&self, rules: Rules, today: Digest) -> Option<Digest> {
-        match rules {
-            Rules::First => self.first,
-            Rules::Second => Some(self.second),
-            Rules::Latest => Some(today),
+    /// The forms of an object that all rules store alike.
+    const fn alike(digest: Digest) -> Self {
+        Self {
+            first: digest,
+            second: digest,
+            third: digest,
+            since: Edition::First,
+            lacking_from: Edition::Latest,
         }
+    }
+
+    /// The forms of an object that only the current rules place.
+    #[must_use]
+    pub const fn added(manifest: &Manifest) -> Self {
+        Self {
+            since: Edition::Latest,
+            lacking_from: Edition::First,
+            ..Self::alike(manifest.digest)
+        }
+    }
+
+    /// The digest of the object in a snapshot; none if it is not in there.
+    #[must_use]
+    pub fn in_edition(&self, edition: Edition, today: Digest) -> Option<Digest> {
+        (edition >= self.since).then_some(match edition {
+            Edition::First => self.first,
+            Edition::Second => self.second,
+            Edition::Third => self.third,
+            Edition::Latest => today,
+        })
+    }
+
+    /// As [`Self::in_edition`].
+    #[deprecated(note = "use `in_edition`")]
+    pub fn by(&self, rules: Rules, today: Digest) -> Option<Digest> {
+        let edition = match rules {
+            Rules::First => Edition::First,
+            Rules::Second => Edition::Second,
+            Rules::Latest => Edition::Latest,
+        };
+        self.in_edition(edition, today)
     }
 
     /// Whether the digest is that of the object according to any rules.
     pub fn is(&self, digest: Digest) -> bool {
-        self.first == Some(digest) || self.second == digest
+        [self.first, self.second, self.third].contains(&digest)
+    }
+
+    /// Whether a snapshot lacks something of the object that an author has written.
+    pub(super) fn is_lacking_in(&self, edition: Edition) -> bool {
+        (self.lacking_from..Edition::Latest).contains(&edition)
     }
 }
 
-/// The form in which an object is placed, without what the hub's own cluster has written, and its forms according to
-/// earlier rules.
+/// A sanitised object without what the hub's own cluster has written, and its forms according to earlier rules.
 pub fn keep(written: &Written, mut object: Value) -> (Manifest, Option<Former>) {
     let first = object.clone();
     written.keep(&mut object);
@@ -81,10 +151,58 @@ pub fn keep(written: &Written, mut object: Value) -> (Manifest, Option<Former>) 
         return (manifest, None);
     }
     let second = second.unwrap_or(manifest.digest);
-    let first = first.unwrap_or(second);
     let former = Former {
-        first: (!is_new).then_some(first),
+        first: first.unwrap_or(second),
         second,
+        since: match is_new {
+            true => Edition::Second,
+            false => Edition::First,
+        },
+        ..Former::alike(manifest.digest)
     };
     (manifest, Some(former))
+}
+
+/// A selected object.
+#[non_exhaustive]
+pub struct Forms {
+    /// The form in which it is placed.
+    pub manifest: Manifest,
+    /// Its earlier forms, if they differ.
+    pub former: Option<Former>,
+    /// The fields that people have written into it, or into its contents, and that are not placed.
+    pub left_out: Vec<LeftOut>,
+}
+
+/// The forms of a `live` object. `sanitised` is the same object after [`super::sanitise::selected`].
+#[must_use]
+pub fn forms(written: &Written, live: &Value, sanitised: Value) -> Forms {
+    // The first rules stored just the sanitised object.
+    let mut first = sanitised.clone();
+    let (third, mut former) = keep(written, sanitised);
+    let mut object = third.object.clone();
+    let fields = authored::restore(written, live, &mut object);
+    let manifest = if object == third.object {
+        third
+    } else {
+        let forms = former.get_or_insert(Former::alike(third.digest));
+        authored::restore(written, live, &mut first);
+        forms.lacking_from = match Digest::of_json(&first) == forms.first {
+            true => Edition::Second,
+            false => Edition::First,
+        };
+        Manifest::of_snapshot(object)
+    };
+    let field = |(field, reason): (String, Reason)| LeftOut {
+        reason,
+        id: manifest.id.clone(),
+        field: Some(field),
+    };
+    let mut left_out: Vec<LeftOut> = fields.into_iter().map(field).collect();
+    left_out.extend(authored::left_out_of_envelope(&manifest));
+    Forms {
+        manifest,
+        former,
+        left_out,
+    }
 }

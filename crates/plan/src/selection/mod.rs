@@ -1,5 +1,8 @@
 //! Which objects a placement selects, and in which form they are stored.
 
+pub mod authored;
+#[cfg(test)]
+mod authored_test;
 pub mod chosen;
 pub mod enveloped;
 pub mod error;
@@ -8,6 +11,7 @@ pub mod held;
 #[cfg(test)]
 mod held_test;
 pub mod interest;
+pub mod left_out;
 pub mod local;
 pub mod matcher;
 pub mod order;
@@ -15,4 +19,6 @@ pub mod outcome;
 pub mod renders;
 pub mod rules;
 pub mod sanitise;
+pub mod skipped;
+pub mod waiting;
 pub mod written;

@@ -1,12 +1,11 @@
-//! What is never placed: kinds, objects and namespaces.
+//! What is never placed: kinds and namespaces.
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::GroupVersionKind;
 use serde_json::Value;
-use windlass_api::names::{SERVICE_ACCOUNT, is_reserved_namespace};
-use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
+use windlass_api::names::is_reserved_namespace;
+use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_render::Confinement;
 
 use super::renders::Renders;
@@ -63,7 +62,7 @@ enum Kinds {
 pub struct ApiFilter {
     kinds: Kinds,
     reserved: BTreeSet<String>,
-    hub_runs_workloads: bool,
+    pub(super) hub_runs_workloads: bool,
     confinement: Confinement,
     renders: Renders,
 }
@@ -174,50 +173,6 @@ impl ApiFilter {
     pub fn is_reserved(&self, namespace: &str) -> bool {
         is_reserved_namespace(namespace) || self.reserved.contains(namespace)
     }
-
-    /// Whether an object is skipped, according to its metadata. The metadata does not show whether Endpoints belong
-    /// to a Service: see [`is_endpoints`].
-    #[must_use]
-    pub fn passes_over(&self, kind: &GroupVersionKind, meta: &ObjectMeta) -> bool {
-        if meta.deletion_timestamp.is_some() {
-            return true;
-        }
-        let named = |name: &str| meta.name.as_deref() == Some(name);
-        let owned = || {
-            meta.owner_references
-                .as_ref()
-                .is_some_and(|owners| !owners.is_empty())
-        };
-        let labelled = |key: &str| {
-            meta.labels
-                .as_ref()
-                .is_some_and(|labels| labels.contains_key(key))
-        };
-        match (kind.group.as_str(), kind.kind.as_str()) {
-            ("apps", "ReplicaSet" | "ControllerRevision") => owned(),
-            ("", "ConfigMap") => named("kube-root-ca.crt"),
-            ("", "ServiceAccount") => named("default"),
-            // The hub's own rights and kinds on a member, so that a placement can't remove them.
-            ("rbac.authorization.k8s.io", "ClusterRole" | "ClusterRoleBinding") => {
-                named(SERVICE_ACCOUNT)
-            }
-            ("apiextensions.k8s.io", "CustomResourceDefinition") => {
-                let group = |name: &str| name.split_once('.').map(|(_, group)| group.to_owned());
-                meta.name
-                    .as_deref()
-                    .and_then(group)
-                    .is_some_and(|group| [CLUSTER_GROUP, PLACEMENT_GROUP].contains(&group.as_str()))
-            }
-            // Credentials of member clusters (docs/design.md#cluster-credentials).
-            ("", "Secret") => labelled(labels::CREDENTIALS_CLUSTER),
-            ("", "PersistentVolumeClaim") => self.hub_runs_workloads,
-            ("", "Endpoints") => labelled("endpoints.kubernetes.io/managed-by"),
-            ("discovery.k8s.io", "EndpointSlice") => {
-                labelled("endpointslice.kubernetes.io/managed-by")
-            }
-            _ => false,
-        }
-    }
 }
 
 /// Whether an object is a Secret that requests a service account token. Each cluster fills in its own token.
@@ -228,7 +183,8 @@ pub fn asks_for_token(object: &Value) -> bool {
         && object["type"] == "kubernetes.io/service-account-token"
 }
 
-/// Whether a kind is core Endpoints. Endpoints are skipped if a Service has the same name.
+/// Whether a kind is core Endpoints. Endpoints are skipped if a Service has the same name, unless a person
+/// has written them.
 #[must_use]
 pub fn is_endpoints(kind: &GroupVersionKind) -> bool {
     kind.group.is_empty() && kind.kind == "Endpoints"
@@ -315,6 +271,7 @@ fn is_version(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
     use proptest::prelude::*;
     use serde_json::json;
 

@@ -1,4 +1,5 @@
-//! Removes data from an object before it is stored.
+//! Removes data from an object before it is stored, whoever has written it. [`super::authored`] puts back what people
+//! have chosen.
 
 use serde_json::{Map, Value};
 use windlass_api::labels;
@@ -7,7 +8,7 @@ use windlass_status::kubefleet::is_namespace;
 use super::renders::OWNED;
 use super::rules::asks_for_token;
 
-const METADATA: [&str; 8] = [
+pub(super) const METADATA: [&str; 8] = [
     "resourceVersion",
     "generation",
     "uid",
@@ -17,7 +18,7 @@ const METADATA: [&str; 8] = [
     "managedFields",
     "ownerReferences",
 ];
-const ANNOTATIONS: [&str; 5] = [
+pub(super) const ANNOTATIONS: [&str; 5] = [
     OWNED,
     // Only the hub can vouch, and it does so later.
     labels::ADDON_VOUCHED,
@@ -26,7 +27,7 @@ const ANNOTATIONS: [&str; 5] = [
     "kubernetes.io/service-account.uid",
 ];
 /// Labels that Velero adds to each restored object. They do not change the app.
-const RESTORED: [&str; 2] = ["velero.io/backup-name", "velero.io/restore-name"];
+pub(super) const RESTORED: [&str; 2] = ["velero.io/backup-name", "velero.io/restore-name"];
 const CONTROLLER_UIDS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 
 /// Removes the data that is valid only on the hub from an object in an envelope. For a Namespace this includes the

@@ -6,7 +6,7 @@
 //! | an object that a controller has created | its owner is selected, too; or Kubernetes' own controllers have written all but its metadata |
 //! | a field that one of these controllers has set | managed fields |
 //! | finalizers | the controllers that remove them run on the hub |
-//! | `volumeName` of a PersistentVolumeClaim, and annotations about its volume | they refer to the hub's volumes |
+//! | `volumeName` of a PersistentVolumeClaim, and annotations about its volume | they refer to the hub's volumes; [`crate::selection::authored`] puts back a volume that people have chosen |
 //! | the storage class of a claim, and the IP families of a Service, unless people have chosen them | managed fields, or what `kubectl apply` has recorded |
 //!
 //! [`crate::selection::local`] handles what other software writes for its own cluster.
@@ -18,7 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
-use windlass_status::managed_fields::{Fields, unite, without};
+use windlass_status::managed_fields::{Fields, lookup, unite, without};
 
 /// Field managers of Kubernetes' own controllers. Some distributions run them in one program.
 const CONTROLLERS: [&str; 6] = [
@@ -40,6 +40,35 @@ const OF_A_VOLUME: [&str; 4] = [
     "volume.beta.kubernetes.io/storage-provisioner",
     "volume.kubernetes.io/selected-node",
 ];
+/// Managers that are no authors: the API server, and its stand-in for whatever an object had without managed fields.
+const SERVER: [&str; 2] = ["kube-apiserver", "before-first-apply"];
+/// The start of the names of tools that only send what people have written, in lower case.
+const TOOLS: [&str; 6] = [
+    "kubectl",
+    "helm",
+    "argocd",
+    "kustomize",
+    "terraform",
+    "pulumi",
+];
+
+/// One step on the way to a field.
+#[derive(Clone, Copy)]
+pub(super) enum Step<'a> {
+    Field(&'a str),
+    Item(usize),
+}
+
+/// What shows that an author has written a field. What the API server allocates has no manager.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Evidence {
+    None,
+    /// An author has applied the field, but perhaps with an empty value that the server has replaced.
+    Applied,
+    /// An author has sent this value.
+    Sent,
+}
+
 /// Who has written which fields of an object.
 #[derive(Default)]
 pub struct Written {
@@ -51,6 +80,12 @@ pub struct Written {
     /// Fields set by controllers that distributions add. The two fields above include them.
     pub by_others: Fields,
     last_applied: Option<Value>,
+    /// Fields that managers other than the cluster's own have set by requests other than server-side apply.
+    sent: Fields,
+    /// Fields that they have set by server-side apply.
+    authors_applied: Fields,
+    /// Fields that [`TOOLS`] have set.
+    by_tools: Fields,
 }
 
 impl Written {
@@ -71,10 +106,22 @@ impl Written {
             if manager == OPENSHIFT {
                 unite(&mut written.by_others, fields);
             }
+            let lower = manager.to_ascii_lowercase();
+            if TOOLS.iter().any(|tool| lower.starts_with(tool)) {
+                unite(&mut written.by_tools, fields);
+            }
+            let is_author = !(SERVER.contains(&manager) || manager.starts_with("openshift"));
+            let is_apply = entry.operation.as_deref() == Some("Apply");
             let into = if CONTROLLERS.contains(&manager) || manager.ends_with(CLOUD) {
                 &mut written.by_controllers
-            } else if entry.operation.as_deref() == Some("Apply") {
+            } else if is_author && is_apply {
+                unite(&mut written.authors_applied, fields);
                 &mut written.applied
+            } else if is_apply {
+                &mut written.applied
+            } else if is_author {
+                unite(&mut written.sent, fields);
+                &mut written.updated
             } else {
                 &mut written.updated
             };
@@ -97,6 +144,33 @@ impl Written {
         has_content(&self.by_controllers)
             && !has_content(&self.applied)
             && !has_content(&self.updated)
+    }
+
+    /// Whether anybody but the cluster has written any field.
+    pub(super) fn has_author(&self) -> bool {
+        !self.sent.is_empty() || !self.authors_applied.is_empty() || self.last_applied.is_some()
+    }
+
+    /// What shows that an author has written a field of an object.
+    pub(super) fn evidence(&self, object: &Value, path: &[Step<'_>]) -> Evidence {
+        if self.is_recorded(object, path) || owns(&self.sent, object, path) {
+            Evidence::Sent
+        } else if owns(&self.authors_applied, object, path) {
+            Evidence::Applied
+        } else {
+            Evidence::None
+        }
+    }
+
+    /// Whether a field comes from a tool that people use, and not from some operator.
+    pub(super) fn is_by_hand(&self, object: &Value, path: &[Step<'_>]) -> bool {
+        self.is_recorded(object, path) || owns(&self.by_tools, object, path)
+    }
+
+    /// Whether `kubectl apply` has recorded the value that a field has now.
+    fn is_recorded(&self, object: &Value, path: &[Step<'_>]) -> bool {
+        let recorded = self.last_applied.as_ref().and_then(|last| at(last, path));
+        recorded.is_some() && recorded == at(object, path)
     }
 
     /// Removes what people have not written from an object.
@@ -144,6 +218,27 @@ impl Written {
             None => Some(false),
         }
     }
+}
+
+fn at<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<&'a Value> {
+    path.iter().try_fold(object, |parent, step| match step {
+        Step::Field(name) => parent.get(name),
+        Step::Item(at) => parent.get(at),
+    })
+}
+
+/// Whether a set contains a field of an object.
+fn owns(fields: &Fields, object: &Value, path: &[Step<'_>]) -> bool {
+    let Some((step, rest)) = path.split_first() else {
+        return true;
+    };
+    let Some(value) = at(object, &[*step]) else {
+        return false;
+    };
+    let is_it = |element: &str| lookup(element, object).is_some_and(|it| std::ptr::eq(it, value));
+    let below = fields.iter().find(|(element, _)| is_it(element));
+    let below = below.and_then(|(_, below)| below.as_object());
+    below.is_some_and(|below| owns(below, value, rest))
 }
 
 /// Whether a controller has created an object for one of these.

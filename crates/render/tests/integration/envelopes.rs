@@ -209,7 +209,7 @@ fn one_object_holds_up_no_other() {
         )]),
         [
             None,
-            Some("ClusterResourceEnvelope env, key \"a\"".to_owned())
+            Some("ClusterResourceEnvelope env, key \"b\"".to_owned())
         ]
     );
     // This includes objects that the placement selects itself, at any position.

@@ -6,7 +6,9 @@ use kube::core::{DynamicObject, GroupVersionKind};
 use serde_json::Value;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
+use windlass_plan::selection::authored;
 use windlass_plan::selection::sanitise::sanitise;
+use windlass_plan::selection::written::Written;
 
 use super::Object;
 use crate::cli::{Failure, api_failure, print_line};
@@ -128,9 +130,11 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, Ap
 
 /// The hub's object with another content; none when it has that already.
 fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
+    let written = Written::of(live);
     let live = serde_json::to_value(live).ok()?;
     let mut stored = live.clone();
     sanitise(&mut stored);
+    authored::restore(&written, &live, &mut stored);
     if stored == *manifest {
         return None;
     }

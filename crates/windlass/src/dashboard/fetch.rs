@@ -47,7 +47,7 @@ pub async fn content(
         objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
     }
     let hashes = hashes_of(&objects);
-    let opened = render::open(objects, &[], filter);
+    let opened = render::open_stored(group, objects, &[], filter);
     Ok(opened.into_content(placement.clone(), (index, group), hashes))
 }
 

@@ -159,6 +159,6 @@ pub async fn content(
         objects.extend(selected.into_iter().map(|raw| raw.0));
     }
     let hashes = ResourceHashes::of(&objects);
-    let opened = render::open(objects, &origins, filter);
+    let opened = render::open_stored(group, objects, &origins, filter);
     Ok(opened.into_content(placement, (index, group), hashes))
 }

@@ -125,7 +125,8 @@ async fn content(
         objects.extend(selected.map(|raw| raw.0));
     }
     let hashes = hashes_of(&objects);
-    Ok(render::open(objects, &origins, &live.filter).into_content(key, (index, group), hashes))
+    let opened = render::open_stored(group, objects, &origins, &live.filter);
+    Ok(opened.into_content(key, (index, group), hashes))
 }
 
 /// The objects that the selectors find, without those that protection keeps.

@@ -236,6 +236,10 @@ async fn what_the_user_has_to_mend() {
             "no such namespace",
         ),
         (
+            json!([name("gone", "NamespaceWithResourceSelectors")]),
+            "NamespaceWithResourceSelectors mode requires exactly one namespace, but no namespaces were selected",
+        ),
+        (
             json!([name("infra", "NamespaceWithResourceSelectors")]),
             "namespace infra is reserved",
         ),

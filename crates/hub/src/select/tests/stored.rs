@@ -14,6 +14,7 @@ use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
+use super::super::waiting_in;
 use super::{Fixture, Kind, namespace};
 
 const SNAPSHOTS: Kind = (
@@ -182,6 +183,76 @@ async fn an_upgrade_of_the_hub_makes_no_new_version() {
         let found = f.resources.hash_in(&key, latest, &selection).await.unwrap();
         assert_eq!(found == reported, holds, "{what}");
     }
+}
+
+#[tokio::test]
+async fn what_earlier_rules_left_out_waits_for_the_next_change() {
+    let f = Fixture::new().await;
+    f.server.add_kind(SNAPSHOTS);
+    f.put("namespaces", "", "web");
+    f.put("services", "web", "s");
+    let before = f.select("p", &namespace("web")).await.unwrap();
+    let mut stored: Vec<Value> = before.manifests.iter().map(|m| m.object.clone()).collect();
+    stored[1]["spec"] = json!({});
+    let object = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourceSnapshot",
+        "metadata": {"name": "p-0-snapshot"}, "spec": {"selectedResources": stored}});
+    f.server.put("clusterresourcesnapshots", object);
+    let by_hand = |fields: Value| json!({"managedFields": [{"manager": "kubectl", "operation": "Apply", "fieldsV1": fields}]});
+    let pin = |port: u32| {
+        let managers = by_hand(json!({"f:spec": {"f:healthCheckNodePort": {}}}));
+        f.put_with(
+            "services",
+            "web",
+            "s",
+            &managers,
+            &json!({"spec": {"healthCheckNodePort": port}}),
+        );
+    };
+    pin(30001);
+    let subsets = json!({"subsets": [{"addresses": [{"ip": "192.0.2.7"}]}]});
+    f.put_with(
+        "endpoints",
+        "web",
+        "s",
+        &by_hand(json!({"f:subsets": {}})),
+        &subsets,
+    );
+    let reported = Digest::of_bytes(b"by the third rules");
+    let mut master = SnapshotMeta::clone(&snapshot(&reported.to_string(), "u"));
+    master
+        .annotations_mut()
+        .insert(labels::SELECTION_RULES.to_owned(), "3".to_owned());
+    let groups = Groups::of(&[Arc::new(master)]);
+    let (key, latest) = (
+        ObjectKey::cluster("p"),
+        groups.latest().map(|(_, group)| group),
+    );
+    let select_until = async |port: u32| loop {
+        let found = f.select("p", &namespace("web")).await.unwrap();
+        if found.manifests.len() == 3
+            && found.manifests[1].object["spec"]["healthCheckNodePort"] == port
+        {
+            return found;
+        }
+        f.until_woken("p").await;
+    };
+
+    let upgraded = select_until(30001).await;
+    assert_eq!(
+        f.resources.hash_in(&key, latest, &upgraded).await.unwrap(),
+        reported
+    );
+    let waiting = waiting_in(latest, &upgraded, reported);
+    let waiting: Vec<String> = waiting.iter().map(ToString::to_string).collect();
+    assert_eq!(waiting, ["Service web/s", "Endpoints web/s"]);
+
+    pin(30002);
+    let edited = select_until(30002).await;
+    assert_eq!(
+        f.resources.hash_in(&key, latest, &edited).await.unwrap(),
+        edited.hash
+    );
+    assert_eq!(waiting_in(latest, &edited, edited.hash), []);
 }
 
 /// The hub's autoscaler also sets the replicas. Clusters have their own autoscalers.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::server::Kind;
-use super::{Fixture, namespace};
+use super::{Fixture, namespace, term};
 
 const CERTIFICATES: Kind = ("cert-manager.io", "v1", "Certificate", "certificates", true);
 
@@ -84,4 +84,53 @@ async fn what_other_software_makes_in_each_cluster_is_not_placed() {
     let mut expected = expected.map(str::to_owned);
     expected.sort();
     assert_eq!(found, expected);
+}
+
+#[tokio::test]
+async fn helms_record_is_placed_only_by_name_or_where_it_was_before() {
+    let f = Fixture::new().await;
+    f.put("namespaces", "", "web");
+    let name = "sh.helm.release.v1.web.v1";
+    for plural in ["secrets", "configmaps"] {
+        f.put_with(
+            plural,
+            "web",
+            name,
+            &json!({"labels": {"owner": "helm"}}),
+            &json!({}),
+        );
+    }
+    assert_eq!(f.names("p", &namespace("web")).await, ["Namespace web"]);
+    let record = ["Namespace web".to_owned(), format!("Secret web/{name}")];
+    let scope = json!({"name": "web", "selectionScope": "NamespaceWithResourceSelectors"});
+    let named = json!([
+        term("Namespace", &scope),
+        term("Secret", &json!({"name": name}))
+    ]);
+    assert_eq!(f.names("q", &named).await, record);
+    let before = json!([{"version": "v1", "kind": "Secret", "namespace": "web", "name": name}]);
+    let kept = f
+        .select_after("p", &namespace("web"), &before)
+        .await
+        .unwrap();
+    let kept: Vec<String> = kept.manifests.iter().map(|m| m.id.to_string()).collect();
+    assert_eq!(kept, record);
+}
+
+#[tokio::test]
+async fn the_status_mentions_a_skipped_object_that_a_selector_names() {
+    let f = Fixture::new().await;
+    f.put("namespaces", "", "web");
+    f.put("serviceaccounts", "web", "default");
+    let whole = f.select("p", &namespace("web")).await.unwrap();
+    assert_eq!(whole.idle, Vec::<String>::new());
+    let scope = json!({"name": "web", "selectionScope": "NamespaceWithResourceSelectors"});
+    let named = json!([
+        term("Namespace", &scope),
+        term("ServiceAccount", &json!({"name": "default"}))
+    ]);
+    assert_eq!(
+        f.select("q", &named).await.unwrap().idle,
+        ["left out: ServiceAccount web/default (each cluster has its own)"]
+    );
 }

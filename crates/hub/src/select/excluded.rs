@@ -1,0 +1,61 @@
+//! Objects in the selected namespaces whose kinds are not placed. The hub doesn't watch these kinds, so only commands
+//! list them.
+
+use kube::api::ListParams;
+use kube::core::{DynamicObject, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
+use windlass_cluster::ApiError;
+use windlass_plan::selection::left_out::{LeftOut, Reason};
+use windlass_plan::selection::written::is_created_for;
+
+use super::pass::kind_of;
+use super::{Resources, id_of};
+
+impl Resources {
+    /// Those in the namespaces that the last selection found. It omits what controllers own, and kinds that the user
+    /// may not list.
+    pub(crate) async fn of_excluded_kinds(
+        &self,
+        placement: &ObjectKey,
+    ) -> Result<Vec<LeftOut>, ApiError> {
+        let inner = &*self.inner;
+        let interest = inner.interests.lock().get(placement).cloned();
+        let namespaces = interest.unwrap_or_default().whole;
+        let mut left_out = Vec::new();
+        if namespaces.is_empty() {
+            return Ok(left_out);
+        }
+        for known in inner.discovery.preferred().await? {
+            let kind = kind_of(&known);
+            let is_listed = known.namespaced && known.watchable && is_part_of_apps(&kind);
+            if !is_listed || inner.filter.allows(&kind) {
+                continue;
+            }
+            for namespace in &namespaces {
+                let client = inner.watches.client().clone();
+                let api: Api<DynamicObject> =
+                    Api::namespaced_with(client, namespace, &known.resource);
+                let listed = api.list_metadata(&ListParams::default()).await;
+                let metas = match listed.map_err(ApiError::from_kube) {
+                    Ok(listed) => listed.items,
+                    Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => continue,
+                    Err(error) => return Err(error),
+                };
+                let own = metas
+                    .iter()
+                    .filter(|meta| !is_created_for(meta.owner_references(), |_| true));
+                left_out.extend(own.map(|meta| LeftOut::object(id_of(&kind, meta), Reason::Kind)));
+            }
+        }
+        Ok(left_out)
+    }
+}
+
+/// Nobody expects events, or the objects that control the hub, on a cluster.
+fn is_part_of_apps(kind: &GroupVersionKind) -> bool {
+    !matches!(
+        (kind.group.as_str(), kind.kind.as_str()),
+        ("" | "events.k8s.io", "Event") | (CLUSTER_GROUP | PLACEMENT_GROUP, _)
+    )
+}

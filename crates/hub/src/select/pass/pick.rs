@@ -1,0 +1,204 @@
+//! Which of the objects that a selector matches are placed, and why the others are not.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use kube::core::GroupVersionKind;
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::placement::ResourceIdentifier;
+use windlass_cluster::discovery::KnownKind;
+use windlass_plan::selection::chosen::{Chosen, Meta};
+use windlass_plan::selection::former::Former;
+use windlass_plan::selection::left_out::{self, LeftOut, Reason};
+use windlass_plan::selection::local::Certificates;
+use windlass_plan::selection::matcher::{Choice, Term};
+use windlass_plan::selection::rules::is_endpoints;
+use windlass_plan::selection::skipped::{is_helm_release, needs_author};
+use windlass_plan::selection::written::is_created_for;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::super::fetch::Entry;
+use super::super::id_of;
+use super::{Pass, kind_of, service_kind};
+
+impl Pass<'_> {
+    /// The objects of a kind that a selector chooses, without those that are skipped.
+    pub(super) fn pick(
+        &mut self,
+        known: &KnownKind,
+        namespace: Option<&str>,
+        term: &Term,
+        choice: &Choice,
+    ) -> Option<Chosen> {
+        let kind = Arc::new(kind_of(known));
+        let mut metas = self.matching(&kind, namespace, choice);
+        metas.retain(|meta| {
+            if matches!(choice, Choice::Name(_)) {
+                self.named.insert(id_of(&kind, meta));
+            }
+            match self.inner.filter.skips(&kind, &meta.metadata) {
+                None => self.claim(&kind, meta, term),
+                Some(reason) => self.leave_out(id_of(&kind, meta), reason),
+            }
+        });
+        let cache = self.used.get(&kind)?;
+        let population = namespace.map_or_else(|| cache.len(), |n| cache.in_namespace(n).len());
+        (!metas.is_empty()).then(|| Chosen {
+            kind,
+            resource: known.resource.clone(),
+            namespace: namespace.map(str::to_owned),
+            metas,
+            population,
+        })
+    }
+
+    /// Notes that a selector chooses an object. Returns whether it is the first one to do so.
+    fn claim(&mut self, kind: &GroupVersionKind, meta: &Meta, term: &Term) -> bool {
+        let key = ObjectKey::of(meta);
+        let has_service = || {
+            let services = self.used.get(&service_kind());
+            is_endpoints(kind) && services.is_some_and(|services| services.get(&key).is_some())
+        };
+        let doubt = needs_author(kind, &meta.metadata)
+            .or_else(|| has_service().then_some(Reason::ByController));
+        self.doubtful
+            .extend(doubt.map(|reason| (id_of(kind, meta), reason)));
+        let what = format!("{} {key}", kind.kind);
+        let claim = (kind.group.clone(), kind.kind.clone(), key);
+        let Some(other) = self.claims.insert(claim, term.clone()) else {
+            return true;
+        };
+        // Selectors could always overlap in such objects, because earlier rules skipped them.
+        if doubt.is_none() {
+            self.twice.insert(format!(
+                "{what} is selected by both {other} and {term}; selectors must not overlap, so narrow one of them"
+            ));
+        }
+        false
+    }
+
+    /// Notes that an object is not placed. Returns false, for use in filters.
+    fn leave_out(&mut self, id: ManifestId, reason: Reason) -> bool {
+        if reason != Reason::Deleting {
+            self.left_out.push(LeftOut::object(id, reason));
+        }
+        false
+    }
+
+    /// The objects of a kind that a selector matches.
+    pub(super) fn matching(
+        &self,
+        kind: &GroupVersionKind,
+        namespace: Option<&str>,
+        choice: &Choice,
+    ) -> Vec<Arc<Meta>> {
+        let Some(cache) = self.used.get(kind) else {
+            return Vec::new();
+        };
+        let mut objects = match (choice, namespace) {
+            (Choice::Name(name), _) => {
+                let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
+                cache.get(&key).into_iter().collect()
+            }
+            (_, Some(namespace)) => cache.in_namespace(namespace),
+            (_, None) => cache.list(),
+        };
+        objects.retain(|meta| choice.picks(&meta.name_any(), meta.labels()));
+        objects
+    }
+
+    /// Omits what software on the hub has created for the selected objects. The placement keeps what it already has.
+    pub(super) fn without_created(&mut self, mut chosen: Vec<Chosen>) -> Vec<Chosen> {
+        let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
+        let uids: HashSet<String> = metas.filter_map(|meta| meta.uid()).collect();
+        let certificates = Certificates::among(&chosen);
+        for of_kind in &mut chosen {
+            let kind = Arc::clone(&of_kind.kind);
+            of_kind.metas.retain(|meta| {
+                let is_created = is_created_for(meta.owner_references(), |uid| uids.contains(uid))
+                    || certificates.make(&kind, meta);
+                let reason = match is_helm_release(&kind, &meta.metadata) {
+                    true if !self.named.contains(&id_of(&kind, meta)) => Reason::HelmRelease,
+                    _ if is_created => Reason::ByController,
+                    _ => return true,
+                };
+                let id = id_of(&kind, meta);
+                has(self.remembered, &id) || self.leave_out(id, reason)
+            });
+        }
+        chosen
+    }
+
+    /// The fetched objects that are placed, and their earlier forms.
+    pub(in crate::select) fn placed(
+        &mut self,
+        entries: &[Arc<Entry>],
+    ) -> (Vec<Arc<Manifest>>, BTreeMap<ManifestId, Former>) {
+        let (mut manifests, mut formers) = (Vec::new(), BTreeMap::new());
+        for entry in entries {
+            let Some(manifest) = &entry.manifest else {
+                continue;
+            };
+            let id = &manifest.id;
+            let doubt = self.doubtful.get(id).copied();
+            let skipped = match doubt {
+                Some(_) if entry.is_hand_written => None,
+                // An account stays after its last setting is removed, so that the clusters lose the setting, too.
+                Some(Reason::Everywhere) if has(self.remembered, id) => None,
+                Some(reason) => Some(reason),
+                None => (entry.is_by_controllers && !has(self.remembered, id))
+                    .then_some(Reason::ByController),
+            };
+            if let Some(reason) = skipped {
+                self.leave_out(id.clone(), reason);
+                continue;
+            }
+            let former = doubt.map(|_| Former::added(manifest)).or(entry.former);
+            formers.extend(former.map(|former| (id.clone(), former)));
+            manifests.push(Arc::clone(manifest));
+            self.left_out.extend(entry.left_out.iter().cloned());
+        }
+        (manifests, formers)
+    }
+
+    /// Notes the envelopes among the `found` objects that the lists of Addons have removed.
+    pub(in crate::select) fn note_unlisted(
+        &mut self,
+        found: &[Arc<Manifest>],
+        settled: &[Arc<Manifest>],
+    ) {
+        if found.len() == settled.len() {
+            return;
+        }
+        let settled: HashSet<&ManifestId> = settled.iter().map(|manifest| &manifest.id).collect();
+        for manifest in found.iter().filter(|found| !settled.contains(&found.id)) {
+            self.leave_out(manifest.id.clone(), Reason::OfAddon);
+        }
+    }
+
+    /// The notes for the status, and all that is left out. The notes mention what a person would miss. They omit
+    /// objects that the clusters already have, because the message about held objects names these.
+    pub(in crate::select) fn finish(mut self) -> (Vec<String>, Vec<LeftOut>) {
+        self.left_out.stable_sort_by(Ord::cmp);
+        self.left_out.dedup();
+        let missed = self.left_out.iter().filter(|left_out| {
+            (left_out.reason.is_surprising() || self.named.contains(&left_out.id))
+                && (left_out.field.is_some() || !has(self.remembered, &left_out.id))
+        });
+        self.idle.extend(left_out::note(missed));
+        (self.idle, self.left_out)
+    }
+}
+
+/// Whether an object is in the earlier selection, in any version.
+fn has(remembered: &[ResourceIdentifier], id: &ManifestId) -> bool {
+    remembered.iter().any(|before| {
+        before.name == id.name
+            && before.kind == id.kind
+            && before.group.as_deref().unwrap_or_default() == id.group
+            && before.namespace.as_deref().unwrap_or_default()
+                == id.namespace.as_deref().unwrap_or_default()
+    })
+}

@@ -1,0 +1,288 @@
+//! What an author wrote arrives, or the status says that it doesn't.
+//!
+//! The other rules remove a field by its name. This module compares their result with the object, and decides about
+//! each field that is gone. Managed fields tell who wrote a field of a selected object. The contents of an envelope
+//! never passed through the hub's API server, so their author wrote all of them.
+//!
+//! | a field that an author wrote | result |
+//! |---|---|
+//! | node ports, cluster IPs and IP families of a Service; the volume of a claim; further keys of a token's Secret | it is placed |
+//! | a cluster IP that was only set by server-side apply, which also owns the address if it asked for `""` | it is reported |
+//! | an empty value; the status; what servers and tools record about an object | nothing is lost |
+//! | any other | it is reported |
+
+use std::fmt::Write as _;
+
+use serde_json::Value;
+use windlass_api::PLACEMENT_GROUP;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::left_out::{LeftOut, Reason};
+use super::rules::asks_for_token;
+use super::sanitise::{ANNOTATIONS, METADATA, RESTORED, sanitise};
+use super::written::{Evidence, Step, Written};
+
+/// The keys that a cluster fills into the Secret of a token.
+const OF_A_TOKEN: [&str; 4] = ["token", "ca.crt", "namespace", "service-ca.crt"];
+
+/// A field that the rules have removed.
+struct Removed<'a> {
+    path: Vec<Step<'a>>,
+    value: &'a Value,
+}
+
+/// What happens to a removed field if an author wrote it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    Placed,
+    /// It is placed if it is certain that the author chose the value.
+    Address,
+    Reported(Reason),
+}
+
+/// Puts the fields that an author wrote back into the `placed` form of a `live` object. Returns those that stay on
+/// the hub although a person wrote them.
+pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(String, Reason)> {
+    let addresses = [Step::Field("spec"), Step::Field("clusterIPs")];
+    let mut left_out = Vec::new();
+    for (field, fate) in removed(live, placed) {
+        let evidence = written.evidence(live, &field.path);
+        match fate {
+            _ if evidence == Evidence::None => {}
+            // Nobody applies an empty list of addresses.
+            Fate::Address
+                if evidence == Evidence::Applied
+                    && written.evidence(live, &addresses) == Evidence::None =>
+            {
+                left_out.push((field.name(), Reason::UnclearAddress));
+            }
+            Fate::Placed | Fate::Address => field.put_into(placed),
+            // Operators write finalizers and certificates, too, and nobody misses these.
+            Fate::Reported(reason) if written.is_by_hand(live, &field.path) => {
+                left_out.push((field.name(), reason));
+            }
+            Fate::Reported(_) => {}
+        }
+    }
+    left_out
+}
+
+/// Turns an object in an envelope into the form in which it is placed.
+pub fn enveloped(object: &mut Value) {
+    let written = may_pin(object).then(|| object.clone());
+    sanitise(object);
+    let Some(written) = written else { return };
+    for (field, fate) in removed(&written, object) {
+        if !matches!(fate, Fate::Reported(_)) {
+            field.put_into(object);
+        }
+    }
+}
+
+/// The fields of an envelope's objects that are not placed. There are none if the manifest is no envelope.
+#[must_use]
+pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
+    let mut left_out = Vec::new();
+    for written in contents(envelope) {
+        let mut placed = written.clone();
+        enveloped(&mut placed);
+        for (field, fate) in removed(written, &placed) {
+            if let Fate::Reported(reason) = fate {
+                left_out.push(LeftOut {
+                    reason,
+                    id: id_of(written),
+                    field: Some(field.name()),
+                });
+            }
+        }
+    }
+    left_out
+}
+
+/// The objects of an envelope from which earlier rules removed a field that is placed today.
+pub(super) fn pinning(envelope: &Manifest) -> impl Iterator<Item = ManifestId> {
+    let pins = |written: &&Value| {
+        let (mut earlier, mut today) = ((*written).clone(), (*written).clone());
+        sanitise(&mut earlier);
+        enveloped(&mut today);
+        earlier != today
+    };
+    let candidates = contents(envelope).filter(|written| may_pin(written));
+    candidates.filter(pins).map(id_of)
+}
+
+/// Whether a person has written an object that clusters usually create themselves. Endpoints that refer to Pods are
+/// some controller's, and those Pods run on the hub.
+#[must_use]
+pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
+    let subsets = items(&placed["subsets"]);
+    let addresses = subsets
+        .flat_map(|subset| items(&subset["addresses"]).chain(items(&subset["notReadyAddresses"])));
+    let mut targets = addresses.chain(items(&placed["endpoints"]));
+    match placed["kind"].as_str() {
+        Some("ServiceAccount") => written.has_author() && has_content(placed),
+        _ => {
+            ["subsets", "addressType", "endpoints"]
+                .iter()
+                .any(|field| written.evidence(placed, &[Step::Field(field)]) != Evidence::None)
+                && !targets.any(|target| target["targetRef"]["kind"] == "Pod")
+        }
+    }
+}
+
+/// Whether an object has more than an identity.
+pub(super) fn has_content(object: &Value) -> bool {
+    let fields = object.as_object().into_iter().flatten();
+    let fields = fields.filter(|(name, _)| !["apiVersion", "kind", "metadata"].contains(&&***name));
+    let metadata = &object["metadata"];
+    let mut values = fields
+        .map(|(_, value)| value)
+        .chain([&metadata["labels"], &metadata["annotations"]]);
+    values.any(|value| !is_empty(value))
+}
+
+fn contents(envelope: &Manifest) -> impl Iterator<Item = &Value> {
+    let data = envelope.object["data"].as_object();
+    let data = data.filter(|_| envelope.id.group == PLACEMENT_GROUP);
+    data.into_iter().flat_map(|data| data.values())
+}
+
+fn id_of(object: &Value) -> ManifestId {
+    Manifest::of_snapshot(object.clone()).id
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn is_core(object: &Value, kind: &str) -> bool {
+    object["apiVersion"] == "v1" && object["kind"] == kind
+}
+
+fn may_pin(object: &Value) -> bool {
+    is_core(object, "Service") || asks_for_token(object)
+}
+
+/// Whether a value asks for the default. Charts render such values for settings that are not used.
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Bool(_) => false,
+        Value::Number(number) => number.as_i64() == Some(0),
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.iter().all(is_empty),
+        Value::Object(fields) => fields.is_empty(),
+    }
+}
+
+/// The fields that `written` has and `placed` lacks, except those that nobody can miss.
+fn removed<'a>(written: &'a Value, placed: &Value) -> Vec<(Removed<'a>, Fate)> {
+    let mut found = Vec::new();
+    compare(written, placed, &mut Vec::new(), &mut found);
+    let with_fate = |field: Removed<'a>| field.fate(written).map(|fate| (field, fate));
+    found.into_iter().filter_map(with_fate).collect()
+}
+
+fn compare<'a>(
+    written: &'a Value,
+    placed: &Value,
+    path: &mut Vec<Step<'a>>,
+    found: &mut Vec<Removed<'a>>,
+) {
+    let mut descend = |step, written, placed| {
+        path.push(step);
+        if !is_record(path) {
+            compare(written, placed, path, found);
+        }
+        path.pop();
+    };
+    match (written, placed) {
+        (Value::Object(fields), _) => {
+            for (name, value) in fields {
+                descend(Step::Field(name), value, &placed[name]);
+            }
+        }
+        (Value::Array(written), Value::Array(placed)) => {
+            for (at, (written, placed)) in written.iter().zip(placed).enumerate() {
+                descend(Step::Item(at), written, placed);
+            }
+        }
+        (value, Value::Null) if !is_empty(value) => found.push(Removed {
+            path: path.clone(),
+            value,
+        }),
+        _ => {}
+    }
+}
+
+/// Whether a field is what a server or a tool records about an object.
+fn is_record(path: &[Step<'_>]) -> bool {
+    use Step::Field;
+    match *path {
+        [Field("status")] | [.., Field("metadata"), Field("creationTimestamp")] => true,
+        [Field("metadata"), Field(name)] => name != "ownerReferences" && METADATA.contains(&name),
+        [Field("metadata"), Field("annotations"), Field(key)] => ANNOTATIONS.contains(&key),
+        [Field("metadata"), Field("labels"), Field(key)] => RESTORED.contains(&key),
+        _ => false,
+    }
+}
+
+impl Removed<'_> {
+    /// None if nothing is lost, because each cluster fills in the same.
+    fn fate(&self, object: &Value) -> Option<Fate> {
+        use Step::{Field, Item};
+        let is_service = is_core(object, "Service");
+        let is_claim = is_core(object, "PersistentVolumeClaim");
+        let is_built_in = |finalizer: &Value| {
+            let finalizer = finalizer.as_str().unwrap_or_default();
+            finalizer == "kubernetes" || finalizer.starts_with("kubernetes.io/")
+        };
+        Some(match self.path[..] {
+            [Field("spec"), Field("ports"), Item(_), Field("nodePort")]
+            | [Field("spec"), Field("healthCheckNodePort" | "ipFamilies")]
+                if is_service =>
+            {
+                Fate::Placed
+            }
+            [Field("spec"), Field("clusterIP" | "clusterIPs")] if is_service => Fate::Address,
+            [Field("spec"), Field("volumeName")] if is_claim => Fate::Placed,
+            // `Written::keep` removes it only if nobody chose it.
+            [Field("spec"), Field("storageClassName")] if is_claim => return None,
+            [Field("data"), Field(key)] if asks_for_token(object) && !OF_A_TOKEN.contains(&key) => {
+                Fate::Placed
+            }
+            [_, Field("finalizers")] if items(self.value).all(is_built_in) => return None,
+            [Field("metadata"), Field("finalizers")] => Fate::Reported(Reason::Finalizers),
+            _ => Fate::Reported(Reason::OneCluster),
+        })
+    }
+
+    /// The path as messages show it.
+    fn name(&self) -> String {
+        let mut name = String::new();
+        for step in &self.path {
+            // Writing to a string does not fail.
+            let _ = match step {
+                Step::Field(field) => write!(name, ".{field}"),
+                Step::Item(at) => write!(name, "[{at}]"),
+            };
+        }
+        name.trim_start_matches('.').to_owned()
+    }
+
+    fn put_into(&self, object: &mut Value) {
+        let place = self
+            .path
+            .iter()
+            .try_fold(object, |parent, step| match step {
+                Step::Item(at) => parent.get_mut(at),
+                Step::Field(name) if parent.is_null() || parent.is_object() => {
+                    Some(&mut parent[*name])
+                }
+                Step::Field(_) => None,
+            });
+        if let Some(place) = place {
+            place.clone_from(self.value);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Objects and fields that the selectors match but that clusters don't get, each with its reason.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+use windlass_api::text;
+use windlass_render::manifest::ManifestId;
+
+/// How many objects a note names for each reason.
+const NAMED: usize = 5;
+
+/// Why clusters don't get an object or a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Reason {
+    /// The latest version was made by rules that left it out.
+    EarlierRules,
+    /// It is a cluster IP that its author may have left empty.
+    UnclearAddress,
+    /// It is a claim, and the hub's cluster runs its own apps.
+    HubWorkloads,
+    /// Objects of its kind are not placed.
+    Kind,
+    /// It contains the credentials of a member cluster.
+    Credentials,
+    /// The hub needs an object of this name on the clusters.
+    HubsOwn,
+    /// It is a list of finalizers.
+    Finalizers,
+    /// Its value is valid on one cluster only.
+    OneCluster,
+    /// It is Helm's record of a release.
+    HelmRelease,
+    /// It is an envelope that an Addon owns, and not part of this placement's render.
+    OfAddon,
+    /// A controller on the hub has created it.
+    ByController,
+    /// Every cluster has such an object.
+    Everywhere,
+    /// It is being deleted.
+    Deleting,
+}
+
+impl Reason {
+    /// The reason in words, with advice if there is any.
+    #[must_use]
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::EarlierRules => {
+                "an earlier hub made this version without all that you wrote; change any selected object to make a \
+                 new version"
+            }
+            Self::UnclearAddress => {
+                "after a server-side apply, the hub can't tell whether you chose the address; to place it, set \
+                 spec.clusterIPs too"
+            }
+            Self::HubWorkloads => {
+                "the hub's flag --enable-workload excludes claims; put them into an envelope to place them"
+            }
+            Self::Kind => {
+                "the hub doesn't place this kind; see its flags --allowed-propagating-apis and \
+                 --skipped-propagating-apis"
+            }
+            Self::Credentials => "credentials of a member cluster stay on the hub",
+            Self::HubsOwn => "the hub itself uses this name on member clusters",
+            Self::Finalizers => {
+                "finalizers are for the hub's controllers; use an envelope or an override to place them"
+            }
+            Self::OneCluster => "the value is valid on one cluster only",
+            Self::HelmRelease => {
+                "Helm's record describes a release on the hub; select it by name to place it"
+            }
+            Self::OfAddon => "an Addon owns the envelope, and decides where it is placed",
+            Self::ByController => {
+                "a controller on the hub created it; each cluster creates its own"
+            }
+            Self::Everywhere => "each cluster has its own",
+            Self::Deleting => "it is being deleted on the hub",
+        }
+    }
+
+    /// Whether a person has probably written what is left out, so that the status must mention it.
+    #[must_use]
+    pub const fn is_surprising(self) -> bool {
+        !matches!(
+            self,
+            Self::HelmRelease
+                | Self::OfAddon
+                | Self::ByController
+                | Self::Everywhere
+                | Self::Deleting
+        )
+    }
+}
+
+/// An object or a field that clusters don't get.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct LeftOut {
+    /// Why.
+    pub reason: Reason,
+    /// The object.
+    pub id: ManifestId,
+    /// The field, such as `metadata.finalizers`; none means the whole object.
+    pub field: Option<String>,
+}
+
+impl LeftOut {
+    /// A whole object.
+    #[must_use]
+    pub const fn object(id: ManifestId, reason: Reason) -> Self {
+        Self {
+            reason,
+            id,
+            field: None,
+        }
+    }
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.field {
+            Some(field) => write!(f, "{field} of {}", self.id),
+            None => self.id.fmt(f),
+        }
+    }
+}
+
+/// The note for a placement's status; none if there is nothing to mention.
+#[must_use]
+pub fn note<'a>(all: impl Iterator<Item = &'a LeftOut>) -> Option<String> {
+    let mut by_reason: BTreeMap<Reason, Vec<&LeftOut>> = BTreeMap::new();
+    for left_out in all {
+        by_reason.entry(left_out.reason).or_default().push(left_out);
+    }
+    let groups = by_reason.into_iter();
+    let groups: Vec<String> = groups
+        .map(|(reason, all)| format!("{} ({})", text::some_of(all, NAMED), reason.text()))
+        .collect();
+    (!groups.is_empty()).then(|| format!("left out: {}", groups.join(", ")))
+}

@@ -1,0 +1,32 @@
+//! What the current rules place and an earlier hub left out. It waits for the next version, because an upgrade alone
+//! rolls nothing out.
+
+use windlass_render::manifest::Manifest;
+
+use super::authored;
+use super::former::Edition;
+use super::left_out::{LeftOut, Reason};
+use super::outcome::Selection;
+
+/// The selected objects that a snapshot of this edition lacks, wholly or in part.
+pub fn objects(selection: &Selection, edition: Edition) -> impl Iterator<Item = &Manifest> {
+    let manifests = selection.manifests.iter().map(|manifest| &**manifest);
+    manifests.filter(move |manifest| {
+        let former = selection.former.get(&manifest.id);
+        former.is_some_and(|former| former.is_lacking_in(edition))
+    })
+}
+
+/// The same, and the objects in envelopes.
+#[must_use]
+pub fn left_out(selection: &Selection, edition: Edition) -> Vec<LeftOut> {
+    if edition == Edition::Latest {
+        return Vec::new();
+    }
+    let selected = objects(selection, edition).map(|manifest| manifest.id.clone());
+    let manifests = selection.manifests.iter();
+    let enveloped = manifests.flat_map(|manifest| authored::pinning(manifest));
+    let ids = selected.chain(enveloped);
+    ids.map(|id| LeftOut::object(id, Reason::EarlierRules))
+        .collect()
+}

@@ -1,0 +1,155 @@
+//! What an author wrote arrives, or the status says that it doesn't.
+
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
+
+const APP: &str = r"
+{apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: orders, namespace: shop}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, storageClassName: '', volumeName: orders}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: plain, namespace: shop}
+spec: {type: NodePort, ports: [{name: a, port: 80, nodePort: 30061}, {name: b, port: 81}]}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ResourceEnvelope
+metadata: {name: e, namespace: shop}
+data:
+  wrapped:
+    apiVersion: v1
+    kind: Service
+    metadata: {name: wrapped, namespace: shop}
+    spec: {type: NodePort, clusterIP: '', ports: [{port: 80, nodePort: 30062}]}
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop}, imagePullSecrets: [{name: registry}]}
+---
+{apiVersion: v1, kind: Service, metadata: {name: db, namespace: shop}, spec: {ports: [{port: 5432}]}}
+---
+apiVersion: v1
+kind: Endpoints
+metadata: {name: db, namespace: shop}
+subsets: [{addresses: [{ip: 192.0.2.7}], ports: [{port: 5432}]}]
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: db-1
+  namespace: shop
+  labels: {kubernetes.io/service-name: db, endpointslice.kubernetes.io/managed-by: staff}
+addressType: IPv4
+endpoints: [{addresses: [192.0.2.8]}]
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: sh.helm.release.v1.web.v1, namespace: shop, labels: {owner: helm}}
+type: helm.sh/release.v1
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: shop, finalizers: [example.com/f]}}
+---
+{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: l, namespace: shop}}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterResourcePlacement
+metadata: {name: shop}
+spec:
+  resourceSelectors: [{group: '', version: v1, kind: Namespace, name: shop}]
+  strategy: {rollingUpdate: {unavailablePeriodSeconds: 1}}
+";
+const PULL_SECRETS: &str = "{.imagePullSecrets[*].name}";
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        what_an_author_wrote_arrives,
+        what_is_left_out_is_listed_with_its_reason after [what_an_author_wrote_arrives],
+        a_change_of_what_an_author_wrote_arrives after [what_an_author_wrote_arrives],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    fleets::joined("authored", &["member-1"])
+}
+
+fn arrives(fleet: &Fleet, object: &str, path: &str, expected: &str) {
+    eventually(&format!("{object} has {expected:?} at {path}"), || {
+        fleet.get("member-1", &format!("{object} -n shop"), path) == expected
+    });
+}
+
+fn what_an_author_wrote_arrives(fleet: &Fleet) {
+    fleet.apply("hub", APP);
+    for (object, path, expected) in [
+        ("pvc orders", "{.spec.volumeName}", "orders"),
+        ("service plain", "{.spec.ports[0].nodePort}", "30061"),
+        ("service wrapped", "{.spec.ports[0].nodePort}", "30062"),
+        ("serviceaccount default", PULL_SECRETS, "registry"),
+        ("endpoints db", "{.subsets[0].addresses[0].ip}", "192.0.2.7"),
+        (
+            "endpointslice db-1",
+            "{.endpoints[0].addresses[0]}",
+            "192.0.2.8",
+        ),
+    ] {
+        arrives(fleet, object, path, expected);
+    }
+    let secrets = fleet.get("member-1", "secrets -n shop", "{.items[*].metadata.name}");
+    assert_eq!(secrets, "");
+    // The port and the addresses that the hub's API server has allocated stay on the hub.
+    let manifests = command(fleet, &["plan", "shop", "--manifests"]);
+    assert_eq!(manifests.matches("nodePort:").count(), 2, "{manifests}");
+    assert!(!manifests.contains("clusterIP"), "{manifests}");
+}
+
+fn command(fleet: &Fleet, args: &[&str]) -> String {
+    let hub = fleet.kubeconfig("hub");
+    let all = [args, &["--kubeconfig", hub.to_str().unwrap()]].concat();
+    fleet.windlass(&all).unwrap()
+}
+
+fn what_is_left_out_is_listed_with_its_reason(fleet: &Fleet) {
+    eventually("the status mentions what a person would miss", || {
+        let message = condition(
+            fleet,
+            "shop",
+            "ClusterResourcePlacementScheduled",
+            "message",
+        );
+        message.contains("left out: metadata.finalizers of ConfigMap shop/c (")
+            && !message.contains("sh.helm")
+    });
+    for args in [&["plan", "shop"][..], &["status", "shop", "-o", "wide"]] {
+        let output = command(fleet, args);
+        let (_, list) = output.split_once("LEFT OUT").expect(&output);
+        for (object, why) in [
+            (
+                "ConfigMap shop/c ",
+                "finalizers are for the hub's controllers",
+            ),
+            ("Secret shop/sh.helm.release.v1.web.v1 ", "Helm's record"),
+            ("Lease shop/l ", "doesn't place this kind"),
+        ] {
+            let mut rows = list.lines();
+            assert!(
+                rows.any(|row| row.starts_with(object) && row.contains(why)),
+                "{output}"
+            );
+        }
+    }
+    let json = command(fleet, &["plan", "shop", "-o", "json"]);
+    assert!(json.contains(r#""reason": "helmRelease""#), "{json}");
+}
+
+fn a_change_of_what_an_author_wrote_arrives(fleet: &Fleet) {
+    let changed = APP
+        .replace("30061", "30063")
+        .replace(", imagePullSecrets: [{name: registry}]", "");
+    fleet.apply("hub", &changed);
+    arrives(fleet, "service plain", "{.spec.ports[0].nodePort}", "30063");
+    arrives(fleet, "serviceaccount default", PULL_SECRETS, "");
+}
