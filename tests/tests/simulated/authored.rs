@@ -114,12 +114,7 @@ fn command(fleet: &Fleet, args: &[&str]) -> String {
 
 fn what_is_left_out_is_listed_with_its_reason(fleet: &Fleet) {
     eventually("the status mentions what a person would miss", || {
-        let message = condition(
-            fleet,
-            "shop",
-            "ClusterResourcePlacementScheduled",
-            "message",
-        );
+        let message = condition(fleet, "shop", "Scheduled", "message");
         message.contains("left out: metadata.finalizers of ConfigMap shop/c (")
             && !message.contains("sh.helm")
     });
