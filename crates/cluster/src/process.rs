@@ -256,7 +256,10 @@ impl Process {
             rival.wait_until_free().await;
             tokio::select! {
                 biased;
-                why = rival.wait_until_held() => Err(ProcessError::LeadershipLost(why).into()),
+                why = rival.wait_until_held() => {
+                    self.lead.drain().await;
+                    Err(ProcessError::LeadershipLost(why).into())
+                }
                 result = work => result,
             }
         };

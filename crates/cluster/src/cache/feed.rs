@@ -143,6 +143,9 @@ impl Feed {
         let began = clock::monotonic();
         let events = match self.source.watch(version, &self.cache.kind).await {
             Ok(events) => events,
+            Err(failure) if clock::monotonic() >= began + HELD => {
+                return End::Stale(Some(failure.error));
+            }
             Err(failure) => return ended(failure),
         };
         self.cache.works();
@@ -205,10 +208,10 @@ impl Feed {
         }
         loop {
             let held = clock::monotonic() + HELD;
-            match self.source.version().await {
-                Ok(version) => {
-                    return clock::monotonic() >= held || is_below(version.as_deref(), known);
-                }
+            let answer = self.source.version().await;
+            match answer {
+                _ if clock::monotonic() >= held => return true,
+                Ok(version) => return is_below(version.as_deref(), known),
                 Err(failure) if failure.throttled => self.slow_down(failure.error).await,
                 Err(failure) => {
                     self.failed(Some(failure.error)).await;

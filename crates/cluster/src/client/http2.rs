@@ -4,6 +4,7 @@
 //! watches never end, so a request that waited for a free stream would wait forever. hyper's own pool would wait, and
 //! would open a connection for each request that arrives before the first handshake ends.
 
+use std::error::Error;
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, WeakShared};
+use h2::Reason;
 use http::{Method, Request, Response};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
@@ -30,8 +32,8 @@ use crate::error::chain;
 const PING_AFTER: Duration = Duration::from_secs(25);
 /// The connection closes if the answer to a ping takes longer.
 const PING_TIMEOUT: Duration = Duration::from_secs(15);
-/// The number of streams until the server has announced its own limit. It is the API server's default.
-const STREAMS: usize = 100;
+/// The longest pause between two checks for the server's settings. hyper has no way to wait for them.
+const SETTINGS_CHECK: Duration = Duration::from_millis(16);
 /// So large that a stream which nobody reads does not stop the others.
 const CONNECTION_WINDOW: u32 = 1 << 30;
 /// If a request is given up after this long, and the connection has answered nothing meanwhile, it may be dead.
@@ -92,7 +94,7 @@ impl Pool {
             let Some((connection, stream)) = self.reserve().await? else {
                 return Ok(Sent::Unsupported(request));
             };
-            let copy = copy_of_read(&request);
+            let copy = copy_of(&request);
             let mut waiting = Waiting::begin(&connection);
             let result = connection.sender.clone().try_send_request(request).await;
             waiting.since = None;
@@ -103,8 +105,12 @@ impl Pool {
                 }
                 Err(error) => error,
             };
-            // Servers and proxies close healthy connections from time to time. A write that was sent may have been
-            // executed, so its caller decides.
+            // Servers and proxies close healthy connections from time to time. If a write may have been executed,
+            // its caller decides.
+            let is_harmless = |copy: &Request<Body>| {
+                copy.method() == Method::GET || is_unprocessed(error.error())
+            };
+            let copy = copy.filter(is_harmless);
             attempts += 1;
             match error.take_message().or(copy) {
                 Some(again) if attempts < ATTEMPTS => request = again,
@@ -148,7 +154,10 @@ impl Pool {
         }
         let pool = Arc::clone(self);
         let open = async move {
-            let opened = pool.open().await.map_err(|error| chain(&*error));
+            let opened = pool
+                .open()
+                .await
+                .map_err(|error| format!("can't connect: {}", chain(&*error)));
             *pool.opening.lock() = None;
             opened
         };
@@ -167,10 +176,19 @@ impl Pool {
             .keep_alive_interval(PING_AFTER)
             .keep_alive_timeout(PING_TIMEOUT)
             .keep_alive_while_idle(true)
-            .initial_max_send_streams(STREAMS)
+            .initial_max_send_streams(0)
             .initial_connection_window_size(CONNECTION_WINDOW);
         let (sender, mut task) = builder.handshake(stream).await?;
-        let limit = Arc::new(AtomicUsize::new(STREAMS));
+        let mut pause = Duration::from_millis(1);
+        while task.current_max_send_streams() == 0 {
+            if let Some(ended) = (&mut task).now_or_never() {
+                ended?;
+                return Err("the server has closed the connection".into());
+            }
+            clock::sleep(pause).await;
+            pause = SETTINGS_CHECK.min(2 * pause);
+        }
+        let limit = Arc::new(AtomicUsize::new(task.current_max_send_streams()));
         let announced = Arc::clone(&limit);
         let task = poll_fn(move |context| {
             announced.store(task.current_max_send_streams().max(1), Relaxed);
@@ -227,13 +245,25 @@ impl Drop for Waiting<'_> {
     }
 }
 
-fn copy_of_read(request: &Request<Body>) -> Option<Request<Body>> {
-    (request.method() == Method::GET).then(|| {
-        let mut copy = Request::new(Body::empty());
-        *copy.uri_mut() = request.uri().clone();
-        *copy.headers_mut() = request.headers().clone();
-        copy
-    })
+fn copy_of(request: &Request<Body>) -> Option<Request<Body>> {
+    let mut copy = Request::new(request.body().try_clone()?);
+    *copy.method_mut() = request.method().clone();
+    *copy.uri_mut() = request.uri().clone();
+    *copy.headers_mut() = request.headers().clone();
+    Some(copy)
+}
+
+/// Whether the server has said that it did not start the request.
+fn is_unprocessed(error: &hyper::Error) -> bool {
+    let cause = error
+        .source()
+        .and_then(|cause| cause.downcast_ref::<h2::Error>());
+    cause
+        .filter(|cause| cause.is_remote())
+        .is_some_and(|cause| {
+            cause.reason() == Some(Reason::REFUSED_STREAM)
+                || (cause.is_go_away() && cause.reason() == Some(Reason::NO_ERROR))
+        })
 }
 
 /// A body that keeps its place on the connection until it is dropped.

@@ -43,6 +43,7 @@ fn status(code: u16, body: &[u8], seconds: u64) -> Value {
     if !status["details"].is_object() {
         status["details"] = json!({});
     }
-    status["details"]["retryAfterSeconds"] = seconds.into();
+    let hint = &mut status["details"]["retryAfterSeconds"];
+    *hint = hint.as_u64().unwrap_or(seconds).into();
     status
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use kube::api::ListParams;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
@@ -18,6 +19,7 @@ use crate::signal::Signal;
 #[derive(Clone)]
 pub(crate) struct Rival {
     key: ObjectKey,
+    api: Api<Lease>,
     cache: Cache<Lease>,
     changed: Signal,
     /// The last renewal that was seen, and when it expires.
@@ -33,10 +35,11 @@ impl Rival {
             on_change: Arc::new(move |_| notifier.notify()),
             ..CacheOptions::default()
         };
-        let only = watcher::Config::default().fields(&format!("metadata.name={}", key.name));
+        let only = watcher::Config::default().fields(&selector(&key));
         let api = Api::namespaced(client, &key.namespace);
         Self {
-            cache: Cache::start("rival's lease", api, only, options),
+            cache: Cache::start("rival's lease", api.clone(), only, options),
+            api,
             key,
             changed,
             renewal: Arc::default(),
@@ -55,36 +58,68 @@ impl Rival {
 
     /// Logs what keeps this process from acting, or from knowing whether it may.
     pub(crate) async fn report(&self) {
-        if let Some(why) = self.first_objection().await {
+        let mut reported = None;
+        self.first_read(|error| {
+            if reported.as_ref() != Some(&error) {
+                tracing::warn!(%error, "can't read the Lease {}", self.key);
+                reported = Some(error);
+            }
+        })
+        .await;
+        if let Some(why) = self.objection() {
             tracing::error!("this process does nothing while {why}");
-        } else if let Some(error) = self.cache.failure() {
-            tracing::warn!(%error, "can't check whether somebody holds the Lease {}", self.key);
         }
     }
 
     /// Waits for the first read. Roles from earlier releases may not allow it; that stops nothing.
-    async fn first_objection(&self) -> Option<String> {
-        while !self.cache.is_synced()
-            && !matches!(self.cache.failure(), Some(ApiError::Rejected(_)))
-        {
+    async fn first_read(&self, mut failed: impl FnMut(ApiError)) {
+        while !self.cache.is_synced() {
+            let failure = self.cache.failure();
+            let is_refused = matches!(failure, Some(ApiError::Rejected(_)));
+            failure.into_iter().for_each(&mut failed);
+            if is_refused {
+                return;
+            }
             tokio::select! {
                 biased;
                 () = self.cache.wait_synced() => {}
                 () = clock::sleep(Duration::from_secs(1)) => {}
             }
         }
-        self.objection()
     }
 
     /// Waits until nobody holds the Lease.
     pub(crate) async fn wait_until_free(&self) {
         let mut changes = self.changed.waiter();
-        self.first_objection().await;
+        self.first_read(drop).await;
         while let Some((_, until)) = self.holder() {
             tokio::select! {
                 biased;
                 () = changes.changed() => {}
-                () = clock::sleep_until(until) => {}
+                () = clock::sleep_until(until) => self.confirm_expiry().await,
+            }
+        }
+    }
+
+    /// The watch may have missed renewals. If the server doesn't answer, the holder can't renew either, and gets
+    /// another period.
+    async fn confirm_expiry(&self) {
+        match self
+            .api
+            .list(&ListParams::default().fields(&selector(&self.key)))
+            .await
+        {
+            Ok(found) => found
+                .into_iter()
+                .for_each(|lease| self.cache.observe(lease)),
+            Err(_) => {
+                let spec = self
+                    .cache
+                    .get(&self.key)
+                    .and_then(|lease| lease.spec.clone());
+                if let Some((renewed, until)) = &mut *self.renewal.lock() {
+                    *until = clock::monotonic() + remaining(&spec.unwrap_or_default(), *renewed);
+                }
             }
         }
     }
@@ -122,6 +157,10 @@ impl Rival {
         *known = Some((renewed, until));
         (now < until).then_some((holder, until))
     }
+}
+
+fn selector(key: &ObjectKey) -> String {
+    format!("metadata.name={}", key.name)
 }
 
 /// How long a Lease still lasts.

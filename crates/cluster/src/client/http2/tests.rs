@@ -81,10 +81,9 @@ async fn parallel_watches_share_a_connection_until_it_is_full() {
 #[tokio::test(start_paused = true)]
 async fn the_servers_limit_for_streams_applies() {
     let (server, pool) = Server::with_streams(5);
-    let mut open = Vec::new();
-    for _ in 0..11 {
-        open.push(timeout(SUSPECT, watch(&pool)).await.unwrap());
-    }
+    let _open = timeout(SUSPECT, join_all((0..11).map(|_| watch(&pool))))
+        .await
+        .unwrap();
     assert_eq!(server.connections(), 3);
 }
 
@@ -147,7 +146,7 @@ async fn waiting_requests_share_a_failed_attempt_to_connect() {
     }));
     for expected in [1, 2] {
         for result in join_all((0..5).map(|_| pool.send(request()))).await {
-            assert_eq!(result.err().unwrap().to_string(), "refused");
+            assert_eq!(result.err().unwrap().to_string(), "can't connect: refused");
         }
         assert_eq!(attempts.load(Relaxed), expected);
     }
