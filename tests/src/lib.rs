@@ -6,6 +6,7 @@
     reason = "a harness that can't go on fails the test"
 )]
 
+mod accounts;
 pub mod agents;
 pub mod browser;
 pub mod builtin;
@@ -142,49 +143,6 @@ impl Fleet {
     #[must_use]
     pub fn kubeconfig(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.kubeconfig"))
-    }
-
-    /// A kubeconfig of the hub that holds nothing but a token of an account in `fleet-system`.
-    ///
-    /// # Panics
-    /// When there is no such account.
-    #[must_use]
-    pub fn account(&self, name: &str) -> PathBuf {
-        self.account_of("hub", "fleet-system", name)
-    }
-
-    /// A kubeconfig of a control plane that holds nothing but a token of an account.
-    ///
-    /// # Panics
-    /// When there is no such account.
-    #[must_use]
-    pub fn account_of(&self, plane: &str, namespace: &str, name: &str) -> PathBuf {
-        let token = self.kubectl(plane, &format!("create token {name} -n {namespace}"));
-        let admin = std::fs::read_to_string(self.kubeconfig(plane)).expect("it was written");
-        let mut config: serde_json::Value = yaml_serde::from_str(&admin).expect("it is YAML");
-        config["users"][0]["user"] = serde_json::json!({ "token": token.trim() });
-        let path = self.kubeconfig(&format!("{plane}-{name}"));
-        std::fs::write(&path, config.to_string()).expect("it can be written");
-        path
-    }
-
-    /// The kubeconfig that hubs run with: the account of `deploy/base`, which has no more rights than there,
-    /// so that a missing one shows in every suite.
-    ///
-    /// # Panics
-    /// When the manifests can't be applied.
-    #[must_use]
-    pub fn hub_kubeconfig(&self) -> PathBuf {
-        let path = self.kubeconfig("hub-windlass");
-        if path.exists() {
-            return path;
-        }
-        let folder = root().join("deploy/base");
-        self.kubectl(
-            "hub",
-            &format!("apply --server-side -k {}", folder.display()),
-        );
-        self.account("windlass")
     }
 
     /// A search path with the binary and this fleet's kubectl, if it has one.

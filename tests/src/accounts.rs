@@ -1,0 +1,67 @@
+//! The accounts that hubs and users run with.
+
+use std::path::PathBuf;
+
+use crate::{Fleet, eventually, root};
+
+impl Fleet {
+    /// A kubeconfig of the hub that holds nothing but a token of an account in `fleet-system`.
+    ///
+    /// # Panics
+    /// When there is no such account.
+    #[must_use]
+    pub fn account(&self, name: &str) -> PathBuf {
+        self.account_of("hub", "fleet-system", name)
+    }
+
+    /// A kubeconfig of a control plane that holds nothing but a token of an account.
+    ///
+    /// # Panics
+    /// When there is no such account.
+    #[must_use]
+    pub fn account_of(&self, plane: &str, namespace: &str, name: &str) -> PathBuf {
+        let token = self.kubectl(plane, &format!("create token {name} -n {namespace}"));
+        let admin = std::fs::read_to_string(self.kubeconfig(plane)).expect("it was written");
+        let mut config: serde_json::Value = yaml_serde::from_str(&admin).expect("it is YAML");
+        config["users"][0]["user"] = serde_json::json!({ "token": token.trim() });
+        let path = self.kubeconfig(&format!("{plane}-{name}"));
+        std::fs::write(&path, config.to_string()).expect("it can be written");
+        path
+    }
+
+    /// The kubeconfig that hubs run with: the account of `deploy/base`, which has no more rights than there,
+    /// so that a missing one shows in every suite. A real API server also gets the guard rails.
+    ///
+    /// # Panics
+    /// When the manifests can't be applied.
+    #[must_use]
+    pub fn hub_kubeconfig(&self) -> PathBuf {
+        let path = self.kubeconfig("hub-windlass");
+        if path.exists() {
+            return path;
+        }
+        let folder = root().join("deploy/base");
+        self.kubectl(
+            "hub",
+            &format!("apply --server-side -k {}", folder.display()),
+        );
+        if self.simulated.is_none() {
+            self.install_guard_rails();
+        }
+        self.account("windlass")
+    }
+
+    /// Returns when the API server enforces the policy that restricts the hub's account.
+    fn install_guard_rails(&self) {
+        let folder = root().join("deploy/guard-rails");
+        self.kubectl(
+            "hub",
+            &format!("apply --server-side -k {}", folder.display()),
+        );
+        let probe = "create ns fleet-probe --dry-run=server --as=system:serviceaccount:fleet-system:windlass";
+        eventually("the guard rails are in force", || {
+            let answer = self.try_kubectl("hub", probe, None);
+            answer.is_err_and(|error| error.contains("windlass-hub-itself"))
+        });
+    }
+}
