@@ -26,6 +26,10 @@ patches:
             expression: >-
               request.namespace != 'default' &&
               !['fleet-', 'kube-', 'windlass-'].exists(prefix, request.namespace.startsWith(prefix))
+          - name: outside-the-platform
+            expression: >-
+              !['openshift-', 'gke-', 'gmp-', 'cattle-', 'amazon-', 'aks-istio-'].exists(p, request.namespace.startsWith(p)) &&
+              !(request.namespace in ['aks-command', 'app-routing-system'])
       - op: add
         path: /spec/variables/0
         value:

@@ -5,7 +5,7 @@
 //! | addition | fate |
 //! |---|---|
 //! | an ignored manager or a subresource owns a part of it | stays |
-//! | the hub has applied it before | obsolete, even if others own it, too |
+//! | an earlier manifest had it | obsolete, even if authors own it, too |
 //! | an item that an author has put in the place of one of the manifest's items | obsolete |
 //! | the `aggregationRule` of a ClusterRole whose manifest has rules | obsolete, because it would overwrite them |
 //! | a label, an annotation, or a key of a ConfigMap or Secret | stays |
@@ -151,8 +151,7 @@ impl<'a> Additions<'a> {
                 self.find(&path, &Value::Null, value, owners);
             } else if !owners.protected.is_null() {
                 continue;
-            } else if !owners.hub.is_null()
-                && (live.is_array() || includes(owners.hub, owners.others))
+            } else if self.is_dropped(owners, live.is_array())
                 || lacks_an_item && !owners.authors["."].is_null()
             {
                 self.obsolete.push(path);
@@ -163,6 +162,14 @@ impl<'a> Additions<'a> {
                 }
             }
         }
+    }
+
+    /// Whether an earlier manifest had a part. The hub also sends the values of ignored fields, so its ownership alone
+    /// proves nothing if the manifest is the same, or if a controller owns the part, too.
+    fn is_dropped(&self, owners: Owners<'_>, is_item: bool) -> bool {
+        let creator = |fields: &Value| !(if is_item { &fields["."] } else { fields }).is_null();
+        let is_ours = !creator(owners.others) || self.is_outdated && creator(owners.authors);
+        !owners.hub.is_null() && is_ours && (is_item || includes(owners.hub, owners.others))
     }
 
     /// Removes the obsolete additions from the answer to a dry run.

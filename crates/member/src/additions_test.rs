@@ -80,7 +80,7 @@ fn only_keys_that_the_hub_has_applied_are_removed_from_data() {
             &json!({"f:data": {"f:shared": {}, "f:theirs": {}}}),
         ),
     ];
-    let live = json!({"metadata": {"managedFields": entries},
+    let live = json!({"metadata": {"managedFields": entries, "annotations": {labels::SPEC_HASH: "other"}},
         "data": {"shared": "1", "text": "1", "theirs": "1", "unowned": "1"}});
     with_additions(&json!({}), &live, |found| {
         assert_eq!(texts(&found.obsolete), ["f:data f:shared", "f:data f:text"]);
@@ -93,6 +93,24 @@ fn only_keys_that_the_hub_has_applied_are_removed_from_data() {
         );
         assert_eq!(found.seized(&seized, &[], "v1"), None);
     });
+}
+
+#[test]
+fn a_shared_key_is_removed_only_if_a_new_manifest_drops_it_and_no_controller_owns_it() {
+    let key = json!({"f:data": {"f:key": {}}});
+    for (other, is_outdated, is_obsolete) in [
+        ("kubectl", true, true),
+        ("kubectl", false, false),
+        ("injector", true, false),
+    ] {
+        let entries = [entry(FIELD_MANAGER, &key), entry(other, &key)];
+        let mut live = json!({"metadata": {"managedFields": entries}, "data": {"key": "1"}});
+        if is_outdated {
+            live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
+        }
+        let found = with_additions(&json!({}), &live, |found| !found.obsolete.is_empty());
+        assert_eq!(found, is_obsolete, "{other} {is_outdated}");
+    }
 }
 
 #[test]

@@ -121,11 +121,7 @@ fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
         .filter_map(|field| object[field].as_object());
     let keys: Vec<String> = entries
         .flatten()
-        .filter(|(key, _)| {
-            [".crt", ".key", ".pem"]
-                .iter()
-                .any(|end| key.ends_with(end))
-        })
+        .filter(|(key, _)| key.ends_with(".crt") || ["tls.key", "ca.key"].contains(&key.as_str()))
         .map(|(key, _)| key.clone())
         .filter(|key| {
             let value = object["stringData"]
@@ -248,9 +244,9 @@ mod tests {
             ),
             (
                 "v1 Secret",
-                json!({"stringData": {"tls.crt": "", "word": ""}}),
-                json!({"data": {"tls.crt": "eA==", "word": "eA=="}}),
-                json!({"data": {"tls.crt": "eA==", "word": ""}}),
+                json!({"stringData": {"tls.crt": "", "api.key": ""}}),
+                json!({"data": {"tls.crt": "eA==", "api.key": "eA=="}}),
+                json!({"data": {"tls.crt": "eA==", "api.key": ""}}),
             ),
         ];
         for (kind, manifest, live, expected) in rows {

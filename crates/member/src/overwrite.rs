@@ -56,7 +56,7 @@ impl Member {
         };
         let live = read.as_ref().unwrap_or(live);
         let rejection = match self.apply_without(what, live, &additions(live), &[]).await {
-            Err(Refusal::Answer(error @ ApiError::Rejected(_))) => error,
+            Err(Refusal::Answer(error)) if may_be_a_clash(&error) => error,
             answer => return answer,
         };
         let live = &self.read_again(what).await?;
@@ -191,7 +191,7 @@ impl Member {
                 additions.remove_obsolete(&mut result);
                 Ok(result)
             }
-            Err(rejection @ ApiError::Rejected(_)) if additions.exist => {
+            Err(rejection) if additions.exist && may_be_a_clash(&rejection) => {
                 let room = self.make_room(subject, additions).await?;
                 let room =
                     room.filter(|room| !room.removed.is_empty() || !additions.obsolete.is_empty());
@@ -200,6 +200,13 @@ impl Member {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Whether fields that exclude each other may have caused an error. A policy that objects to somebody's sidecar is no
+/// reason to remove it.
+fn may_be_a_clash(error: &ApiError) -> bool {
+    let denials = [" is forbidden: ", " denied the request"];
+    matches!(error, ApiError::Rejected(why) if !denials.iter().any(|words| why.contains(words)))
 }
 
 /// A patch that changes nothing, and fails if the object has changed.

@@ -11,6 +11,10 @@ spec:
   - expression: request.namespace != 'default' && !['fleet-', 'kube-', 'windlass-'].exists(prefix,
       request.namespace.startsWith(prefix))
     name: outside-reserved-namespaces
+  - expression: '![''openshift-'', ''gke-'', ''gmp-'', ''cattle-'', ''amazon-'', ''aks-istio-''].exists(p,
+      request.namespace.startsWith(p)) && !(request.namespace in [''aks-command'',
+      ''app-routing-system''])'
+    name: outside-the-platform
   matchConstraints:
     namespaceSelector:
       matchExpressions:
@@ -75,6 +79,10 @@ spec:
   - expression: request.namespace != 'default' && !['fleet-', 'kube-', 'windlass-'].exists(prefix,
       request.namespace.startsWith(prefix))
     name: outside-reserved-namespaces
+  - expression: '![''openshift-'', ''gke-'', ''gmp-'', ''cattle-'', ''amazon-'', ''aks-istio-''].exists(p,
+      request.namespace.startsWith(p)) && !(request.namespace in [''aks-command'',
+      ''app-routing-system''])'
+    name: outside-the-platform
   matchConstraints:
     namespaceSelector:
       matchExpressions:
