@@ -135,9 +135,14 @@ pub fn note<'a>(all: impl Iterator<Item = &'a LeftOut>) -> Option<String> {
     for left_out in all {
         by_reason.entry(left_out.reason).or_default().push(left_out);
     }
-    let groups = by_reason.into_iter();
-    let groups: Vec<String> = groups
-        .map(|(reason, all)| format!("{} ({})", text::some_of(all, NAMED), reason.text()))
-        .collect();
+    let groups = by_reason.into_iter().map(|(reason, all)| {
+        let objects = match reason {
+            // Readers of a placement must not learn where credentials are.
+            Reason::Credentials => text::count(all.len(), "Secret"),
+            _ => text::some_of(all, NAMED),
+        };
+        format!("{objects} ({})", reason.text())
+    });
+    let groups: Vec<String> = groups.collect();
     (!groups.is_empty()).then(|| format!("left out: {}", groups.join(", ")))
 }
