@@ -117,7 +117,8 @@ guardRails: {omit: [windlass-crds]} | ValidatingAdmissionPolicyBinding/windlass-
 guardRails: {validationActions: [Warn]} | ValidatingAdmissionPolicyBinding/windlass-crds | /spec/validationActions | [Warn]
 guardRails: {workloadNamespaces: [a]} | ValidatingAdmissionPolicy/windlass-workloads | /spec/matchConstraints/namespaceSelector/matchExpressions/1/values | [a]
 guardRails: {workloadNamespaces: [a, b-*]} | ValidatingAdmissionPolicy/windlass-workloads | /spec/matchConstraints/namespaceSelector/matchExpressions/1/values | [a]
-{kubefleet: {takeOver: true}, guardRails: {workloadNamespaces: [b-*]}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /spec/matchConditions/1/name | outside-listed-prefixes
+{kubefleet: {takeOver: true}, guardRails: {workloadNamespaces: [b-*]}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /spec/matchConditions/1/name | outside-the-platform
+{kubefleet: {takeOver: true}, guardRails: {workloadNamespaces: [b-*]}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /spec/matchConditions/2/name | outside-listed-prefixes
 {kubefleet: {takeOver: true}, guardRails: {blockPlacedWorkloads: false}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /kind | null
 {kubefleet: {takeOver: true}, flags: {enable-workload: true}} | ValidatingAdmissionPolicy/windlass-workloads-placed | /kind | null
 dashboard: {enabled: true, serviceAnnotations: {a: b}} | Service/windlass-dashboard | /metadata/annotations | {a: b}
