@@ -88,7 +88,7 @@ fn nothing_is_rolled_out(fleet: &mut Fleet) {
 }
 
 /// Whether there is a reason for a change: statuses say how Windlass sees it; a Work gets the marks by which its
-/// content and its placement are known; a snapshot under strategy External the one that says that it was rolled out; bindings with overrides get the note of what these may do; agents get the rights that they need here.
+/// content and its placement are known; a snapshot under strategy External the one that says that it was rolled out; bindings with overrides get the note of what these may do; agents get the rights that they need here, also to pass the guard rails.
 fn is_expected(change: &str) -> bool {
     let (name, paths) = change.split_once(": ").unwrap();
     let kind = name.split(' ').next().unwrap();
@@ -106,6 +106,7 @@ fn is_expected(change: &str) -> bool {
             "ClusterResourceSnapshot" | "ResourceSnapshot" => {
                 path == "/metadata/annotations/windlass.dev/rolled-out"
             }
+            "RoleBinding" if path == "new" => name.contains("/fleet-guard-rails-"),
             "Role" | "RoleBinding" => path == "/metadata/labels" || path == "/rules",
             "ClusterResourcePlacementStatus" => !path.ends_with("/uid"),
             "ClusterResourceBinding" if path == "/metadata/annotations" => name.contains(" shop-"),
