@@ -8,6 +8,7 @@
 //! |---|---|
 //! | node ports, cluster IPs and IP families of a Service; the volume of a claim; further keys of a token's Secret | it is placed |
 //! | a cluster IP that was only set by server-side apply, which also owns the address if it asked for `""` | it is reported |
+//! | the node port of a port that `kubectl edit` or `kubectl patch` has added or renumbered | it is reported |
 //! | an empty value; the status; what servers and tools record about an object | nothing is lost |
 //! | any other | it is reported |
 
@@ -55,6 +56,9 @@ pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(Stri
                     && written.evidence(live, &addresses) == Evidence::None =>
             {
                 left_out.push((field.name(), Reason::UnclearAddress));
+            }
+            Fate::Placed if written.is_carried_over(live, &field.path) => {
+                left_out.push((field.name(), Reason::UnclearPort));
             }
             Fate::Placed | Fate::Address => field.put_into(placed),
             // Operators write finalizers and certificates, too, and nobody misses these.
@@ -111,8 +115,8 @@ pub(super) fn pinning(envelope: &Manifest) -> impl Iterator<Item = ManifestId> {
     candidates.filter(pins).map(id_of)
 }
 
-/// Whether a person has written an object that clusters usually create themselves. Endpoints that refer to Pods are
-/// some controller's, and those Pods run on the hub.
+/// Whether a person has written an object that clusters usually create themselves. Endpoints that refer to Pods or
+/// Nodes are some controller's, and describe the hub's own cluster.
 #[must_use]
 pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
     let subsets = items(&placed["subsets"]);
@@ -125,7 +129,9 @@ pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
             ["subsets", "addressType", "endpoints"]
                 .iter()
                 .any(|field| written.evidence(placed, &[Step::Field(field)]) != Evidence::None)
-                && !targets.any(|target| target["targetRef"]["kind"] == "Pod")
+                && !targets.any(|target| {
+                    matches!(target["targetRef"]["kind"].as_str(), Some("Pod" | "Node"))
+                })
         }
     }
 }

@@ -117,6 +117,31 @@ fn a_field_arrives_only_if_an_author_wrote_it() {
 }
 
 #[test]
+fn a_node_port_is_reported_if_an_edit_has_renumbered_its_port() {
+    // manager, its fields of the port, kubectl apply has recorded the node port; it arrives
+    let rows: [(&str, &[&str], bool, bool); 5] = [
+        ("kubectl-edit", &["f:port", "f:nodePort"], false, false),
+        ("kubectl-patch", &["f:port", "f:nodePort"], false, false),
+        ("kubectl-edit", &["f:port", "f:nodePort"], true, true),
+        ("kubectl-edit", &["f:nodePort"], false, true),
+        ("helm", &["f:port", "f:nodePort"], false, true),
+    ];
+    for (manager, fields, is_recorded, arrives) in rows {
+        let mut live = service();
+        if is_recorded {
+            let recorded = json!({"spec": {"ports": [{}, {"nodePort": 30080}]}});
+            live["metadata"]["annotations"][KUBECTL_LAST_APPLIED] = recorded.to_string().into();
+        }
+        let entry = |field: &&str| by(manager, "Update", &["f:spec", "f:ports", PORT, field]);
+        let (_, forms) = select(&live, &fields.iter().map(entry).collect::<Vec<_>>());
+        let placed = forms.manifest.object.pointer("/spec/ports/1/nodePort");
+        assert_eq!(placed.is_some(), arrives, "{manager} {fields:?}");
+        let report = (!arrives).then_some(("spec.ports[1].nodePort", Reason::UnclearPort));
+        assert_eq!(reported(&forms.left_out), Vec::from_iter(report));
+    }
+}
+
+#[test]
 fn a_cluster_ip_arrives_if_it_is_certain_that_an_author_chose_it() {
     let address = |manager, operation| by(manager, operation, &["f:spec", "f:clusterIP"]);
     let both = vec![
@@ -272,6 +297,7 @@ fn objects_that_clusters_usually_create_count_if_a_person_wrote_them() {
         |address: Value| object("Endpoints", json!({"subsets": [{"addresses": [address]}]}));
     let outside = || endpoints(json!({"ip": "192.0.2.7"}));
     let of_pod = endpoints(json!({"ip": "192.0.2.7", "targetRef": {"kind": "Pod"}}));
+    let of_node = endpoints(json!({"ip": "192.0.2.7", "targetRef": {"kind": "Node"}}));
     let no_token = account(json!({"automountServiceAccountToken": false}));
     let role = account(json!({"metadata": {"annotations": {"example.com/role": "r"}}}));
     let restored = account(json!({"metadata": {"labels": {"velero.io/backup-name": "b"}}}));
@@ -290,6 +316,8 @@ fn objects_that_clusters_usually_create_count_if_a_person_wrote_them() {
         (outside(), CONTROLLER, "f:subsets", false),
         (outside(), "kubectl-label", "f:metadata", false),
         (of_pod, "an-operator", "f:subsets", false),
+        (of_node, "an-operator", "f:subsets", false),
+        (outside(), "a-script", "f:subsets", true),
     ] {
         let (written, forms) = select(&live, &[by(manager, "Update", &[field])]);
         let found = authored::is_hand_written(&written, &forms.manifest.object);

@@ -19,6 +19,8 @@ pub enum Reason {
     EarlierRules,
     /// It is a cluster IP that its author may have left empty.
     UnclearAddress,
+    /// It is a node port that the hub's cluster may have allocated.
+    UnclearPort,
     /// It is a claim, and the hub's cluster runs its own apps.
     HubWorkloads,
     /// Objects of its kind are not placed.
@@ -55,6 +57,10 @@ impl Reason {
             Self::UnclearAddress => {
                 "after a server-side apply, the hub can't tell whether you chose the address; to place it, set \
                  spec.clusterIPs too"
+            }
+            Self::UnclearPort => {
+                "after kubectl edit or patch, the hub can't tell whether you chose the node port; to place it, set it \
+                 with kubectl apply"
             }
             Self::HubWorkloads => {
                 "the hub's flag --enable-workload excludes claims; put them into an envelope to place them"

@@ -52,6 +52,9 @@ const TOOLS: [&str; 6] = [
     "pulumi",
 ];
 
+/// Managers that send the stored object with changes, and so also send what the server has allocated.
+const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
+
 /// One step on the way to a field.
 #[derive(Clone, Copy)]
 pub(super) enum Step<'a> {
@@ -86,6 +89,8 @@ pub struct Written {
     authors_applied: Fields,
     /// Fields that [`TOOLS`] have set.
     by_tools: Fields,
+    /// Fields that [`EDITORS`] have set.
+    edited: Fields,
 }
 
 impl Written {
@@ -109,6 +114,9 @@ impl Written {
             let lower = manager.to_ascii_lowercase();
             if TOOLS.iter().any(|tool| lower.starts_with(tool)) {
                 unite(&mut written.by_tools, fields);
+            }
+            if EDITORS.contains(&manager) {
+                unite(&mut written.edited, fields);
             }
             let is_author = !(SERVER.contains(&manager) || manager.starts_with("openshift"));
             let is_apply = entry.operation.as_deref() == Some("Apply");
@@ -165,6 +173,16 @@ impl Written {
     /// Whether a field comes from a tool that people use, and not from some operator.
     pub(super) fn is_by_hand(&self, object: &Value, path: &[Step<'_>]) -> bool {
         self.is_recorded(object, path) || owns(&self.by_tools, object, path)
+    }
+
+    /// Whether a node port may only belong to an editor because that changed the port's number or protocol. These
+    /// identify the port, so the editor then owns all its fields.
+    pub(super) fn is_carried_over(&self, object: &Value, path: &[Step<'_>]) -> bool {
+        let [port @ .., Step::Field("nodePort")] = path else {
+            return false;
+        };
+        let number = [port, &[Step::Field("port")]].concat();
+        owns(&self.edited, object, &number) && !self.is_recorded(object, path)
     }
 
     /// Whether `kubectl apply` has recorded the value that a field has now.
