@@ -4,7 +4,7 @@
 //! |---|---|
 //! | a placeholder in one of the fields in [`FILLED`] | nothing, so that the hub doesn't own the field |
 //! | the rules of an aggregated ClusterRole | nothing |
-//! | an empty certificate or key in a Secret or ConfigMap | the cluster's value, because some types need the key |
+//! | an empty certificate or key in a Secret or ConfigMap | the cluster's value, because some types need the key; but not the value of an earlier manifest |
 //! | the `namespaceSelector` of a webhook | the selector with the expressions that AKS has added |
 //!
 //! Every other empty value is meant as it is: a Role with `rules: []` grants nothing.
@@ -17,7 +17,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::managed_fields::lookup;
 
 use crate::field_path::{self, Extent};
-use crate::object::{as_stored, is_outdated};
+use crate::object::{FIELD_MANAGER, as_stored, is_outdated};
 use crate::ownership::owned_fields;
 use crate::schema::{Schema, is_empty};
 
@@ -58,7 +58,11 @@ const ENFORCER: &str = "admissionsenforcer";
 const ENFORCED: [&str; 2] = ["kubernetes.azure.com/managedby", "control-plane"];
 
 /// Whether the result of [`left_to_cluster`] depends on the managedFields of the live object.
-pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
+pub(crate) fn needs_managers(manifest: &Manifest) -> bool {
+    has_webhooks(&manifest.id) || empty_certificates(manifest).next().is_some()
+}
+
+fn has_webhooks(id: &ManifestId) -> bool {
     id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
 }
 
@@ -111,24 +115,28 @@ fn placeholders(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
         .collect()
 }
 
-fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
-    let Manifest { id, object, .. } = &**manifest;
-    if !id.group.is_empty() || !matches!(id.kind.as_str(), "Secret" | "ConfigMap") {
-        return;
-    }
+/// The keys of a Secret or ConfigMap that are for a certificate or its key, and empty.
+fn empty_certificates(Manifest { id, object, .. }: &Manifest) -> impl Iterator<Item = &String> {
+    let has_keys = id.group.is_empty() && matches!(id.kind.as_str(), "Secret" | "ConfigMap");
     let entries = ["data", "stringData"]
         .into_iter()
-        .filter_map(|field| object[field].as_object());
-    let keys: Vec<String> = entries
-        .flatten()
-        .filter(|(key, _)| key.ends_with(".crt") || ["tls.key", "ca.key"].contains(&key.as_str()))
-        .map(|(key, _)| key.clone())
+        .filter_map(move |field| object[field].as_object().filter(|_| has_keys));
+    entries
+        .flat_map(|entries| entries.keys())
+        .filter(|key| key.ends_with(".crt") || ["tls.key", "ca.key"].contains(&key.as_str()))
         .filter(|key| {
             let value = object["stringData"]
                 .get(key)
                 .unwrap_or(&object["data"][key]);
             value.is_null() || value == ""
         })
+}
+
+fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
+    let is_outdated = is_outdated(live, manifest);
+    let keys: Vec<String> = empty_certificates(manifest)
+        .filter(|key| !(is_outdated && is_only_hubs(live, key)))
+        .cloned()
         .collect();
     if keys.is_empty() {
         return;
@@ -141,6 +149,18 @@ fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
             sent.clone_from(found);
         }
     }
+}
+
+/// Whether nobody but the hub has written a key, so that its value is from an earlier manifest.
+fn is_only_hubs(live: &DynamicObject, key: &str) -> bool {
+    let element = format!("f:{key}");
+    let is_owned = |by_hub: bool| {
+        let owned = Value::from(owned_fields(live, |entry| {
+            (entry.manager.as_deref() == Some(FIELD_MANAGER)) == by_hub
+        }));
+        !owned["f:data"][&element].is_null() || !owned["f:stringData"][&element].is_null()
+    };
+    is_owned(true) && !is_owned(false)
 }
 
 /// A selector has only one owner, so the managed fields don't say which expressions AKS has added. While the manifest
@@ -260,6 +280,30 @@ mod tests {
             sent(WEBHOOKS, ca(json!("")), ca(json!("x")), Extent::All),
             ca(json!("x"))
         );
+    }
+
+    #[test]
+    fn an_empty_certificate_replaces_only_the_value_of_an_earlier_manifest() {
+        // owners of the key, the manifest is new; value that is sent
+        let rows: [(&[&str], bool, &str); 5] = [
+            (&[FIELD_MANAGER], true, ""),
+            (&[FIELD_MANAGER], false, "x"),
+            (&[FIELD_MANAGER, "injector"], true, "x"),
+            (&["kubectl-patch"], true, "x"),
+            (&[], true, "x"),
+        ];
+        let with = |value: &str| json!({"data": {"ca.crt": value}});
+        for (owners, is_new, expected) in rows {
+            let fields = json!({"f:data": {"f:ca.crt": {}}});
+            let entry = |manager| json!({"manager": manager, "fieldsV1": fields});
+            let mut live = with("x");
+            live["metadata"]["managedFields"] = owners.iter().map(entry).collect();
+            if is_new {
+                live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
+            }
+            let sent = sent("v1 ConfigMap", with(""), live, Extent::InManifest);
+            assert_eq!(sent, with(expected), "{owners:?} {is_new}");
+        }
     }
 
     #[test]

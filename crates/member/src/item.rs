@@ -24,7 +24,7 @@ use windlass_status::kubefleet::manifest_hash;
 
 use crate::demand::{Alone, Demand};
 use crate::field_path::Extent;
-use crate::filled::has_webhooks;
+use crate::filled;
 use crate::ignored::{self, Ignored};
 use crate::inventory::{Inventory, digest_of};
 use crate::jobs::JobState;
@@ -260,7 +260,7 @@ impl Item<'_> {
 
     /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
     pub fn needs_managers(&self) -> bool {
-        !self.ignored.managers.is_empty() || has_webhooks(self.id())
+        !self.ignored.managers.is_empty() || filled::needs_managers(self.manifest)
     }
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.

@@ -225,6 +225,15 @@ pub fn controllers_fill_in_placeholders(fleet: &Fleet) {
             .kubectl(MEMBER, "get clusterrole nothing -o json")
             .contains("pods")
     );
+    for key in ["a2V5", ""] {
+        let secret = json!({"type": "kubernetes.io/tls", "data": {"tls.crt": "", "tls.key": key}});
+        app.put("hub", "v1 Secret", "tls", secret);
+        let expected = json!({"tls.crt": ca, "tls.key": key}).to_string();
+        eventually(
+            "the key follows the manifest, and the certificate stays",
+            || app.get("secret tls", "{.data}") == expected,
+        );
+    }
 }
 
 pub fn aks_may_add_to_the_selectors_of_webhooks(fleet: &Fleet) {
