@@ -311,7 +311,13 @@ impl Fleet {
     /// The certificate that the hub's API server serves with, for another server on a loopback address.
     #[must_use]
     pub fn tls(&self) -> charts::Tls {
-        let of = |name: &str| self.dir.join("data/hub").join(name);
+        self.tls_of("hub")
+    }
+
+    /// As [`Self::tls`], for any cluster.
+    #[must_use]
+    pub fn tls_of(&self, cluster: &str) -> charts::Tls {
+        let of = |name: &str| self.dir.join("data").join(cluster).join(name);
         charts::Tls {
             certificate: of("serving.crt"),
             key: of("serving.key"),

@@ -45,11 +45,11 @@ impl Simulated {
             .build();
         let runtime = runtime.expect("a runtime can be made");
         let certificate = Certificate::new().expect("a certificate can be made");
-        let files = dir.join("data/hub");
-        std::fs::create_dir_all(&files).expect("a folder can be made");
-        certificate.write(&files).expect("it can be written");
         let names = (1..=members).map(|number| format!("member-{number}"));
         let servers = std::iter::once("hub".to_owned()).chain(names).map(|name| {
+            let files = dir.join("data").join(&name);
+            std::fs::create_dir_all(&files).expect("a folder can be made");
+            certificate.write(&files).expect("it can be written");
             let server = runtime.block_on(async {
                 let server = Server::new();
                 let kubeconfig = server.listen(&name, &certificate).await;

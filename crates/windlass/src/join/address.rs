@@ -72,6 +72,14 @@ impl AddressFlags {
     ) -> Result<Address, Failure> {
         let chosen = match (&self.server, self.authority()?) {
             (None, None) => chosen_earlier(hub, name, &candidate.uid).await?,
+            (None, ca) => {
+                let earlier = chosen_earlier(hub, name, &candidate.uid).await?;
+                Some(changed(
+                    earlier.as_ref().unwrap_or(&candidate.endpoint),
+                    None,
+                    ca,
+                ))
+            }
             (server, ca) => Some(changed(&candidate.endpoint, server.as_deref(), ca)),
         };
         Ok(Address {

@@ -58,7 +58,9 @@ fn the_hub_uses_the_chosen_address_until_another_is_chosen() {
     let mut fleet = fleets::with_crds("address", 1);
     fleet.start_hub();
     let other = forwarded(&fleet);
-    for flags in [format!("--server {other}"), String::new()] {
+    let authority = fleet.tls_of(MEMBER).authority;
+    let new_authority = format!("--certificate-authority {}", authority.display());
+    for flags in [format!("--server {other}"), String::new(), new_authority] {
         let said = join(&fleet, &flags).unwrap();
         assert!(!said.contains("untested"), "{said}");
         assert_eq!(server_of(&stored(&fleet, MEMBER)), other);
