@@ -4,6 +4,7 @@
     reason = "the balancer and the suite's figures use real time"
 )]
 
+mod member;
 mod throttling;
 
 use std::io::{ErrorKind, Read, Write};
@@ -25,6 +26,7 @@ const AFTER_SILENCE: Duration = Duration::from_secs(60);
 #[derive(Default)]
 struct Balancer {
     accepted: AtomicUsize,
+    open: AtomicUsize,
     /// Connections with a lower number drop all data.
     silent_below: AtomicUsize,
     idle_cuts: AtomicUsize,
@@ -45,11 +47,15 @@ impl Balancer {
                     Arc::new([client, server]),
                     Arc::new(Mutex::new(Instant::now())),
                 );
+                balancer.open.fetch_add(1, SeqCst);
                 for from in [0, 1] {
                     let (balancer, ends, last) =
                         (Arc::clone(&balancer), Arc::clone(&ends), Arc::clone(&last));
                     std::thread::spawn(move || {
                         balancer.forward(number, &ends[from], &ends[1 - from], &last);
+                        if from == 0 {
+                            balancer.open.fetch_sub(1, SeqCst);
+                        }
                     });
                 }
             }
@@ -105,6 +111,7 @@ pub(crate) fn tests() -> Vec<Group> {
         idle_watches_share_a_connection_that_stays_open,
         watches_resume_after_a_silent_connection,
         throttling::watches_wait_as_asked_and_resume_without_a_list,
+        member::one_connection_serves_a_member_and_is_replaced_when_silent,
         a_new_certificate_authority_is_used_without_a_restart,
     };
     vec![list.build()]
@@ -169,10 +176,15 @@ spec:
 
 /// The requests to the hub's API server whose labels contain these texts.
 fn requests(hub: &HubProcess, labels: &[&str]) -> u64 {
+    requests_to(hub, "hub", labels)
+}
+
+fn requests_to(hub: &HubProcess, target: &str, labels: &[&str]) -> u64 {
+    let target = format!("target=\"{target}\"");
     let metrics = hub.http("/metrics").unwrap();
     let lines = metrics.lines().filter(|line| {
         line.starts_with("windlass_api_requests_total{")
-            && line.contains("target=\"hub\"")
+            && line.contains(&target)
             && labels.iter().all(|label| line.contains(label))
     });
     lines

@@ -143,7 +143,7 @@ impl Feed {
         let began = clock::monotonic();
         let events = match self.source.watch(version, &self.cache.kind).await {
             Ok(events) => events,
-            Err(failure) if clock::monotonic() >= began + HELD => {
+            Err(failure) if !failure.throttled && clock::monotonic() >= began + HELD => {
                 return End::Stale(Some(failure.error));
             }
             Err(failure) => return ended(failure),
@@ -210,9 +210,10 @@ impl Feed {
             let held = clock::monotonic() + HELD;
             let answer = self.source.version().await;
             match answer {
+                // Priority and fairness may keep a request in its queue for long before it answers 429.
+                Err(failure) if failure.throttled => self.slow_down(failure.error).await,
                 _ if clock::monotonic() >= held => return true,
                 Ok(version) => return is_below(version.as_deref(), known),
-                Err(failure) if failure.throttled => self.slow_down(failure.error).await,
                 Err(failure) => {
                     self.failed(Some(failure.error)).await;
                     return true;

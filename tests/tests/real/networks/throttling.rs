@@ -19,6 +19,8 @@ use windlass_tests::{eventually, unchanged_for};
 use super::Fixture;
 
 const RETRY_AFTER: Duration = Duration::from_secs(3);
+/// How long the first request for each path waits in a queue before it is refused.
+const QUEUED: Duration = Duration::from_secs(6);
 /// The hub has one cache of this kind.
 const CLUSTERS: &str = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters";
 
@@ -46,9 +48,16 @@ async fn forward(State(proxy): State<Arc<Proxy>>, request: Request) -> Response 
         .split('&')
         .collect();
     let is_watch = query.contains(&"watch=true");
+    let is_queued = {
+        let seen = proxy.seen.lock().unwrap();
+        seen.is_throttling && !seen.refused.contains_key(request.uri().path())
+    };
+    if is_queued {
+        clock::sleep(QUEUED).await;
+    }
     {
         let mut seen = proxy.seen.lock().unwrap();
-        if seen.is_throttling {
+        if seen.is_throttling || is_queued {
             let path = request.uri().path().to_owned();
             seen.refused.entry(path).or_default().push(Instant::now());
             let header = [("retry-after", RETRY_AFTER.as_secs().to_string())];
