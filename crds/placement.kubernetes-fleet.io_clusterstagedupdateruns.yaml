@@ -195,6 +195,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
                 items:
@@ -1644,6 +1647,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
                 items:
@@ -3093,6 +3099,9 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
                 items:

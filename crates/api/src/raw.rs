@@ -66,12 +66,16 @@ impl io::Write for Size {
     // This crate is optimised less than its callers.
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let more = |at: usize| match bytes.get(at..) {
-            Some([b'<' | b'>' | b'&', ..]) => 5,
-            Some([0xE2, 0x80, 0xA8 | 0xA9, ..]) => 3,
-            _ => 0,
-        };
-        self.0 += bytes.len() + (0..bytes.len()).map(more).sum::<usize>();
+        self.0 += bytes.len();
+        let mut rest = bytes;
+        while let [byte, after @ ..] = rest {
+            match (byte, after) {
+                (b'<' | b'>' | b'&', _) => self.0 += 5,
+                (0xE2, [0x80, 0xA8 | 0xA9, ..]) => self.0 += 3,
+                _ => {}
+            }
+            rest = after;
+        }
         Ok(bytes.len())
     }
 

@@ -3,12 +3,16 @@
 //!
 //! Each kind comes in two scopes with one shape ([`crate::scoped`]).
 
+mod stored;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, LabelSelector, Time};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use self::stored::Stored;
+pub use self::stored::compressed_size;
 use crate::placement::{ApplyStrategy, NamespacedName};
 use crate::schema;
 
@@ -168,7 +172,8 @@ pub enum OnExceeded {
 
 /// Progress of the run.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", into = "Stored", try_from = "Stored")]
+#[schemars(!into, !try_from, transform = stored::add_field)]
 pub struct UpdateRunStatus {
     /// Index of the policy snapshot that chose the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -11446,6 +11446,12 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are
+                  too large for one object. The stages then show only a summary of
+                  them. The value is base64 of gzip of a JSON list with one list of
+                  entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
                   RolledBack.'
@@ -13222,6 +13228,12 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are
+                  too large for one object. The stages then show only a summary of
+                  them. The value is base64 of gzip of a JSON list with one list of
+                  entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
                   RolledBack.'
@@ -14998,6 +15010,12 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are
+                  too large for one object. The stages then show only a summary of
+                  them. The value is base64 of gzip of a JSON list with one list of
+                  entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
                   RolledBack.'
@@ -26003,6 +26021,12 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are
+                  too large for one object. The stages then show only a summary of
+                  them. The value is base64 of gzip of a JSON list with one list of
+                  entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
                   RolledBack.'
@@ -27779,6 +27803,12 @@ spec:
                     - Never
                     type: string
                 type: object
+              compressedClusters:
+                description: 'Extension: the entries of all clusters, if they are
+                  too large for one object. The stages then show only a summary of
+                  them. The value is base64 of gzip of a JSON list with one list of
+                  entries per stage.'
+                type: string
               conditions:
                 description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
                   RolledBack.'

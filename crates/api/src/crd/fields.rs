@@ -19,7 +19,8 @@ mod tests {
         let inner = inner.map(|(mark, key)| (mark, &schema[key]));
         for (name, field) in properties
             .chain(inner)
-            .filter(|(_, field)| field.is_object())
+            // Only very large update runs need it, and the API server rejects their status if it lacks the field.
+            .filter(|(name, field)| field.is_object() && *name != "compressedClusters")
         {
             text.push_str(&format!("{}{name}\n", " ".repeat(depth)));
             write(field, depth + 1, text);

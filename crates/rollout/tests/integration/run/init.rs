@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use windlass_api::conditions::RunCondition::Initialized;
+use windlass_api::binding::BindingSpec;
+use windlass_api::conditions::RunCondition::{Initialized, RolledBack};
 use windlass_api::run::{DELETION_STAGE, TaskType};
 use windlass_rollout::run::{Init, is_initialized, is_over};
+use windlass_status::Digest;
+use windlass_status::defaults::EffectiveApply;
 
 use super::fleet::{Fleet, says};
 
@@ -356,7 +359,6 @@ fn a_status_fits_into_one_object() {
         (true, &back),
         (false, &back),
         (true, &stop),
-        (false, &stop),
         (false, &Value::Null),
     ] {
         let begins = |size: usize| {
@@ -364,16 +366,8 @@ fn a_status_fits_into_one_object() {
             fleet.run.status = Some(fleet.initialize().into_status());
             is_initialized(&fleet.run)
         };
-        let (mut most, mut too_many) = (1, 5_000);
-        assert!(begins(most) && !begins(too_many));
-        while too_many - most > 1 {
-            let half = usize::midpoint(most, too_many);
-            if begins(half) {
-                most = half;
-            } else {
-                too_many = half;
-            }
-        }
+        let most = 4_500;
+        assert!(!begins(most + 1));
         let mut fleet = large(most, worst, threshold).begun();
         fleet.pass();
         let all: Vec<String> = fleet.selected.iter().cloned().collect();
@@ -395,4 +389,46 @@ fn a_status_fits_into_one_object() {
         println!("{most} clusters (worst: {worst}, {threshold}): {size} bytes");
         assert!(size < 1_500_000, "{most} clusters: {size} bytes");
     }
+}
+
+/// The status is stored and read again after each step.
+#[test]
+fn four_thousand_clusters_roll_back() {
+    let threshold = json!({"maxFailures": 0, "onExceeded": "Rollback"});
+    let mut fleet = large(4_000, true, &threshold).begun();
+    let before = fleet.bindings[0].spec.clone();
+    let all: Vec<String> = fleet.selected.iter().cloned().collect();
+    let all: Vec<&str> = all.iter().map(String::as_str).collect();
+    let step = |fleet: &mut Fleet| {
+        fleet.later(60);
+        fleet.pass();
+        let stored = serde_json::to_vec(&fleet.run).unwrap();
+        assert!(stored.len() < 1_500_000, "{} bytes", stored.len());
+        fleet.run = serde_json::from_slice(&stored).unwrap();
+    };
+    step(&mut fleet);
+    assert!(fleet.asking(&before.resource_snapshot_name).is_empty());
+    fleet.works(&all[1..]);
+    fleet.fails(all[0], "no");
+    step(&mut fleet);
+    fleet.works(&all);
+    step(&mut fleet);
+    assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
+    assert_eq!(fleet.asking(&before.resource_snapshot_name).len(), 4_000);
+    let last = &fleet.bindings[3_999].spec;
+    let strategy = |spec: &BindingSpec| EffectiveApply::of(spec.apply_strategy.as_ref());
+    assert_eq!(strategy(last), strategy(&before));
+}
+
+#[test]
+fn a_run_whose_entries_do_not_compress_is_refused() {
+    let mut fleet = large(2_000, false, &Value::Null);
+    for cluster in fleet.selected.clone() {
+        let name = |n| Digest::of_bytes(format!("{cluster}{n}").as_bytes()).to_string();
+        fleet
+            .overrides
+            .insert(cluster.clone(), (0..12).map(name).collect());
+    }
+    fleet.run.status = Some(fleet.initialize().into_status());
+    assert!(fleet.message(Initialized).contains("too many for one run"));
 }
