@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_api::Condition;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::{
@@ -14,16 +15,18 @@ use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
+use windlass_status::omissions::{available_note, omitted_note};
 use windlass_status::{NewCondition, conditions};
 
 use crate::budget::{self, Class, Ranked};
 use crate::cluster::{self, Cluster, Target};
 use crate::reachable::{self, Unreachable};
 use crate::rollup::{self, Rollup};
+use crate::short;
 use crate::summary::Report;
-use crate::view::{AggregateView, Scheduling, StatusForm, unfilled_slots};
+use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
-/// Bytes reserved for the note about omissions in the Scheduled message, and for field names.
+/// Bytes reserved for the notes about omissions in the Scheduled message, and for field names.
 const RESERVE: usize = 512;
 
 /// The result of the roll-up.
@@ -97,7 +100,7 @@ pub fn aggregate_with(
                 view.generation
             );
             let mut out = unscheduled(view, kept, Status::Unknown, message, now);
-            out.fill_resources(view, view.latest.map(|latest| latest.resources));
+            out.fill_resources(view, view.latest.map(|latest| latest.resources), &[]);
             out
         }
         Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
@@ -205,6 +208,9 @@ fn decided(
         .map(|decision| {
             let old = previous.named.get(decision.cluster_name.as_str()).copied();
             let mut cluster = cluster::selected(view, decision, old, now);
+            if view.status_form != StatusForm::KubeFleet {
+                short::drop_repeats(&mut cluster.entry);
+            }
             add_cause(view, &mut cluster);
             reachable::mark(&mut cluster.entry, unreachable, view.generation);
             cluster
@@ -242,9 +248,13 @@ fn decided(
             .iter()
             .all(|verdict| verdict.status == Status::True);
     out.status.conditions = Some(stamp(view, scheduled, rollup, now));
-    out.fill_resources(view, resources);
-    out.fill_entries(view, clusters, slots);
-    out.mention_omissions();
+    let entries = clusters.into_iter().map(|cluster| out.rank(view, cluster));
+    let slots = slots
+        .into_iter()
+        .map(|slot| Ranked::new(Class::Unfilled, slot));
+    let entries: Vec<Ranked> = entries.chain(slots).collect();
+    out.fill_resources(view, resources, &entries);
+    out.fill_entries(view, entries);
     out
 }
 
@@ -402,80 +412,74 @@ impl Aggregate {
         view.budget.total.saturating_sub(used)
     }
 
-    /// Selected resources get at most half of the space, so that there is always some for clusters.
-    fn fill_resources(&mut self, view: &AggregateView<'_>, list: Option<&[ResourceIdentifier]>) {
+    fn fill_resources(
+        &mut self,
+        view: &AggregateView<'_>,
+        list: Option<&[ResourceIdentifier]>,
+        entries: &[Ranked],
+    ) {
         let list = list.unwrap_or_default();
-        let kept = &list[..budget::prefix(list, self.room(view) / 2)];
+        let kept = &list[..budget::prefix(list, budget::for_resources(entries, self.room(view)))];
         self.omitted_resources = list.len() - kept.len();
         self.status.selected_resources = (!kept.is_empty()).then(|| kept.to_vec());
     }
 
-    fn fill_entries(
-        &mut self,
-        view: &AggregateView<'_>,
-        clusters: Vec<Cluster<'_>>,
-        slots: Vec<PerClusterPlacementStatus>,
-    ) {
+    /// Counts a cluster, and returns its entry with its importance.
+    fn rank(&mut self, view: &AggregateView<'_>, cluster: Cluster<'_>) -> Ranked {
         let rolling = view.strategy == RolloutStrategyType::RollingUpdate;
-        let mut entries = Vec::with_capacity(clusters.len() + slots.len());
-        for cluster in clusters {
-            let class = if cluster.has(Status::False) {
-                self.clusters.failing += 1;
-                Class::Failing
-            } else if cluster.has(Status::Unknown) || rolling && cluster.target != Target::Current {
-                self.clusters.changing += 1;
-                Class::Changing
-            } else {
-                self.clusters.settled += 1;
-                Class::Settled
-            };
-            let entry = cluster.entry;
-            let class = match reachable::mark_of(&entry) {
-                Some(_) => class.min(Class::Changing),
-                None => class,
-            };
-            entries.push(Ranked { class, entry });
-        }
-        entries.extend(slots.into_iter().map(|entry| Ranked {
-            class: Class::Unfilled,
-            entry,
-        }));
-        let (kept, omitted) = budget::fit(entries, self.room(view));
-        self.omitted_clusters = omitted;
-        self.status.placement_statuses = (!kept.is_empty()).then_some(kept);
+        let class = if cluster.has(Status::False) {
+            self.clusters.failing += 1;
+            Class::Failing
+        } else if cluster.has(Status::Unknown) || rolling && cluster.target != Target::Current {
+            self.clusters.changing += 1;
+            Class::Changing
+        } else {
+            self.clusters.settled += 1;
+            Class::Settled
+        };
+        let entry = cluster.entry;
+        let lists_objects = entry.drifted_placements.is_some()
+            || entry.diffed_placements.is_some()
+            || entry.leftover_placements.is_some();
+        let list = entry.conditions.as_deref().unwrap_or_default();
+        let class = if conditions::is_true(list, WORKLOAD_FAILING) {
+            Class::Failing
+        } else if reachable::mark_of(&entry).is_some() {
+            class.min(Class::Changing)
+        } else if lists_objects {
+            class.min(Class::Differing)
+        } else {
+            class
+        };
+        Ranked::new(class, entry)
     }
 
-    /// Adds to the Scheduled message what was omitted to limit the size.
-    fn mention_omissions(&mut self) {
-        let first = self
-            .status
-            .conditions
-            .as_mut()
-            .and_then(|list| list.first_mut());
-        let Some(scheduled) = first else { return };
-        for (count, what) in [
-            (self.omitted_clusters, "cluster"),
-            (self.omitted_resources, "resource"),
-        ] {
-            if count > 0 {
-                scheduled.message += &format!("; {}{OMITTED}", text::count(count, what));
+    /// Adds the entries that fit, and notes in the Scheduled message what was left out.
+    fn fill_entries(&mut self, view: &AggregateView<'_>, entries: Vec<Ranked>) {
+        let fitted = budget::fit(entries, self.room(view));
+        let mut notes = Vec::new();
+        if fitted.shortened > 0 {
+            let clusters = text::count(fitted.shortened, "cluster");
+            notes.push(format!(
+                "{clusters} listed without details, which the bindings have"
+            ));
+        }
+        if fitted.omitted > 0 {
+            notes.push(omitted_note(fitted.omitted, "cluster"));
+            let is_evident = self.completed && fitted.omitted_available == fitted.omitted;
+            if view.mode == Mode::Apply && !is_evident {
+                notes.push(available_note(fitted.omitted_available));
             }
         }
+        if self.omitted_resources > 0 {
+            notes.push(omitted_note(self.omitted_resources, "resource"));
+        }
+        if let Some(scheduled) = self.status.conditions.iter_mut().flatten().next() {
+            scheduled
+                .message
+                .extend(notes.iter().flat_map(|note| ["; ", note]));
+        }
+        self.omitted_clusters = fitted.omitted;
+        self.status.placement_statuses = (!fitted.entries.is_empty()).then_some(fitted.entries);
     }
-}
-
-/// Follows a number and a noun in the Scheduled message.
-const OMITTED: &str = " omitted to limit the size of the status";
-
-/// How many selected clusters have no entry in a written status.
-#[must_use]
-pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    let scheduled = status.conditions.iter().flatten().next();
-    let mut notes = scheduled.into_iter().flat_map(|c| c.message.rsplit("; "));
-    let count = |note: &str| {
-        let (number, noun) = note.strip_suffix(OMITTED)?.split_once(' ')?;
-        // Earlier releases wrote the plural in another way.
-        noun.starts_with("cluster").then(|| number.parse().ok())?
-    };
-    notes.find_map(count).unwrap_or(0)
 }

@@ -1,61 +1,192 @@
 //! Limits the size of the placement object, so that etcd accepts it (docs/design.md#size-of-a-status).
+//!
+//! If the full entries don't fit, each starts in its minimal form. The space is then used in this order:
+//!
+//! 1. the minimal entries, by class; beyond [`ALWAYS_LISTED`] clusters, only those that are not done
+//! 2. the messages of failing clusters, then their full entries
+//! 3. the full entries of clusters that list objects
+//! 4. the full entries of changing clusters if all fit, and else their messages
+//! 5. the remaining minimal entries
 
 use serde::Serialize;
 use windlass_api::collections::StableSort;
-use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::conditions::Stage;
+use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
+use windlass_status::conditions::is_true;
+
+use crate::view::ALWAYS_LISTED;
+use crate::{reachable, short};
 
 /// The importance of entries. Earlier classes come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
     /// A slot without a cluster. There are few, and each is a failure.
     Unfilled,
-    /// A condition is False.
+    /// A condition is False, or a workload can't run.
     Failing,
     /// A condition is Unknown, or the cluster is unreachable or waits for its turn.
     Changing,
+    /// Every condition is True, but objects have drifted, differ or are left over.
+    Differing,
     /// Every condition is True.
     Settled,
 }
 
 /// An entry and its class. [`fit`] takes a list in the order of the status.
 pub struct Ranked {
-    /// Class.
-    pub class: Class,
-    /// Entry.
-    pub entry: PerClusterPlacementStatus,
+    class: Class,
+    entry: Entry,
+    full: usize,
 }
 
-/// The entries that fit into `room` bytes, in their order, and the number of omitted clusters. An entry that is too
-/// large for the remaining space is skipped, but later, smaller ones are still included.
-pub fn fit(entries: Vec<Ranked>, room: usize) -> (Vec<PerClusterPlacementStatus>, usize) {
-    let sizes: Vec<usize> = entries
-        .iter()
-        .map(|ranked| 1 + stored_size(&ranked.entry))
-        .collect();
-    if sizes.iter().sum::<usize>() <= room {
-        return (entries.into_iter().map(|ranked| ranked.entry).collect(), 0);
+impl Ranked {
+    pub fn new(class: Class, entry: Entry) -> Self {
+        let full = size(&entry);
+        Self { class, entry, full }
     }
+
+    /// The entry in a shorter form; none if it stays as it is.
+    fn shortened(&self, form: Form) -> Option<Entry> {
+        match form {
+            _ if self.class == Class::Unfilled => None,
+            Form::Minimal => Some(short::minimal(&self.entry)),
+            Form::Brief => Some(short::brief(&self.entry)),
+            Form::Full => None,
+        }
+    }
+
+    fn size(&self, form: Form) -> usize {
+        self.shortened(form).as_ref().map_or(self.full, size)
+    }
+
+    fn is_available(&self) -> bool {
+        let conditions = self.entry.conditions.as_deref().unwrap_or_default();
+        is_true(conditions, Stage::Available.as_str()) && reachable::mark_of(&self.entry).is_none()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Form {
+    Minimal,
+    Brief,
+    Full,
+}
+
+/// The entries that fit, in their order, and the numbers of clusters that have lost something.
+#[derive(Default)]
+pub struct Fitted {
+    pub entries: Vec<Entry>,
+    pub shortened: usize,
+    pub omitted: usize,
+    pub omitted_available: usize,
+}
+
+/// With the comma that follows it.
+fn size(entry: &Entry) -> usize {
+    1 + stored_size(entry)
+}
+
+/// The bytes that the selected resources may take of `room`: half of what the clusters don't need, and always some.
+pub fn for_resources(entries: &[Ranked], room: usize) -> usize {
+    let full: usize = entries.iter().map(|ranked| ranked.full).sum();
+    if full <= room / 2 {
+        return room / 2;
+    }
+    let least: usize = entries.iter().map(|one| one.size(Form::Minimal)).sum();
+    room.saturating_sub(least).clamp(room / 32, room / 2)
+}
+
+/// Fits the entries into `room` bytes. A form that is too large for the remaining space is skipped, but later, smaller
+/// ones are still included.
+pub fn fit(entries: Vec<Ranked>, room: usize) -> Fitted {
+    let forms = match entries.iter().map(|ranked| ranked.full).sum::<usize>() <= room {
+        true => vec![Some(Form::Full); entries.len()],
+        false => choose(&entries, room),
+    };
+    let mut fitted = Fitted::default();
+    for (ranked, form) in entries.into_iter().zip(forms) {
+        match form.map(|form| ranked.shortened(form)) {
+            Some(None) => fitted.entries.push(ranked.entry),
+            Some(Some(entry)) => {
+                fitted.shortened += 1;
+                fitted.entries.push(entry);
+            }
+            None if ranked.class == Class::Unfilled => {}
+            None => {
+                fitted.omitted += 1;
+                fitted.omitted_available += usize::from(ranked.is_available());
+            }
+        }
+    }
+    fitted
+}
+
+/// The form of each entry; none if it is omitted.
+fn choose(entries: &[Ranked], room: usize) -> Vec<Option<Form>> {
     let mut order: Vec<usize> = (0..entries.len()).collect();
     order.stable_sort_by_key(|at| entries[*at].class); // Entries stay sorted by name within a class.
-    let mut room = room;
-    let mut taken = vec![false; entries.len()];
-    for at in order {
-        if let Some(left) = room.checked_sub(sizes[at]) {
-            room = left;
-            taken[at] = true;
+    let of = |class: Class| {
+        let all = order.iter().copied();
+        all.filter(move |at| entries[*at].class == class)
+    };
+    let mut space = Space {
+        entries,
+        taken: vec![None; entries.len()],
+        room,
+    };
+    let first = order
+        .iter()
+        .enumerate()
+        .take_while(|(place, at)| *place < ALWAYS_LISTED || entries[**at].class < Class::Differing);
+    let first: Vec<usize> = first.map(|(_, at)| *at).collect();
+    space.add(&first);
+    space.widen(of(Class::Failing), Form::Brief);
+    space.widen(of(Class::Failing), Form::Full);
+    space.widen(of(Class::Differing), Form::Full);
+    let more = of(Class::Changing).map(|at| entries[at].full.saturating_sub(space.size_of(at)));
+    match more.sum::<usize>() <= space.room {
+        true => space.widen(of(Class::Changing), Form::Full),
+        false => space.widen(of(Class::Changing), Form::Brief),
+    }
+    space.add(&order[first.len()..]);
+    let forms = space.taken.into_iter();
+    forms.map(|taken| Some(taken?.0)).collect()
+}
+
+/// The form and size that each entry has so far, and the remaining bytes.
+struct Space<'a> {
+    entries: &'a [Ranked],
+    taken: Vec<Option<(Form, usize)>>,
+    room: usize,
+}
+
+impl Space<'_> {
+    fn size_of(&self, at: usize) -> usize {
+        self.taken[at].map_or(0, |(_, size)| size)
+    }
+
+    fn take(&mut self, at: usize, form: Form) {
+        let size = self.entries[at].size(form);
+        if let Some(left) = (self.room + self.size_of(at)).checked_sub(size) {
+            self.room = left;
+            self.taken[at] = Some((form, size));
         }
     }
-    let mut kept = Vec::new();
-    let mut omitted = 0;
-    for (ranked, taken) in entries.into_iter().zip(taken) {
-        if taken {
-            kept.push(ranked.entry);
-        } else if ranked.class != Class::Unfilled {
-            omitted += 1;
+
+    fn add(&mut self, positions: &[usize]) {
+        for at in positions {
+            self.take(*at, Form::Minimal);
         }
     }
-    (kept, omitted)
+
+    fn widen(&mut self, positions: impl Iterator<Item = usize>, form: Form) {
+        for at in positions {
+            if self.taken[at].is_some() {
+                self.take(at, form);
+            }
+        }
+    }
 }
 
 /// How many of the first `items` fit into `room` bytes as JSON.
@@ -79,13 +210,11 @@ mod tests {
 
     fn ranked(class: Class, name: &str) -> Ranked {
         let cluster_name = (class != Class::Unfilled).then(|| name.to_owned());
-        Ranked {
-            class,
-            entry: PerClusterPlacementStatus {
-                cluster_name,
-                ..PerClusterPlacementStatus::default()
-            },
-        }
+        let entry = Entry {
+            cluster_name,
+            ..Entry::default()
+        };
+        Ranked::new(class, entry)
     }
 
     fn names(room: usize) -> (Vec<String>, usize) {
@@ -97,8 +226,10 @@ mod tests {
             ranked(Class::Failing, "e"),
             ranked(Class::Unfilled, ""),
         ];
-        let (kept, omitted) = fit(entries, room);
-        let names = kept
+        let Fitted {
+            entries, omitted, ..
+        } = fit(entries, room);
+        let names = entries
             .into_iter()
             .map(|entry| entry.cluster_name.unwrap_or_default());
         (names.collect(), omitted)

@@ -160,15 +160,16 @@ pub fn unfilled(
 }
 
 /// Extension: a condition of a cluster's entry, and its reason. It exists only while it is True.
-const CHANGE_PENDING: &str = "ChangePending";
+pub const CHANGE_PENDING: &str = "ChangePending";
 
 /// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
 #[must_use]
 pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
-    conditions::is_true(
-        entry.conditions.as_deref().unwrap_or_default(),
-        CHANGE_PENDING,
-    )
+    match entry.conditions.as_deref().unwrap_or_default() {
+        // The minimal form of an entry.
+        [only] if only.message == CHANGE_PENDING => true,
+        all => conditions::is_true(all, CHANGE_PENDING),
+    }
 }
 
 /// Name of the snapshot with that index: the one that a binding asks for, or else the one in its status.

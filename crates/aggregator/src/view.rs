@@ -229,6 +229,9 @@ impl StatusForm {
     }
 }
 
+/// Up to this number of clusters, details give way to the entries of other clusters.
+pub(crate) const ALWAYS_LISTED: usize = 4_000;
+
 /// Maximum size of the status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
@@ -236,6 +239,21 @@ pub struct Budget {
     pub total: usize,
     /// Bytes that metadata and spec use.
     pub rest: usize,
+}
+
+impl Budget {
+    /// The usual budget for these selected clusters. Long names get extra space, so that they don't displace clusters.
+    #[must_use]
+    pub fn for_clusters<'a>(names: impl Iterator<Item = &'a str>, rest: usize) -> Self {
+        /// The bytes of a name that the usual budget covers.
+        const USUAL_NAME: usize = 12;
+        let extra = names.take(ALWAYS_LISTED);
+        let extra = extra.map(|name| name.len().saturating_sub(USUAL_NAME));
+        Self {
+            total: DEFAULT_BUDGET + extra.sum::<usize>(),
+            rest,
+        }
+    }
 }
 
 impl Default for Budget {

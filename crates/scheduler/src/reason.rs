@@ -50,6 +50,22 @@ pub(crate) fn picked_by_name(cluster: &str) -> ClusterDecision {
     }
 }
 
+/// The decision for a selected cluster with a short reason, for the status of a placement.
+#[must_use]
+pub fn with_short_reason(decision: &ClusterDecision) -> ClusterDecision {
+    let reason = match decision.cluster_score.map_or((0, 0), parts) {
+        (0, 0) => "Picked by policy".to_owned(),
+        (affinity, spread) => {
+            format!("Picked with affinity score {affinity}, topology spread score {spread}")
+        }
+    };
+    ClusterDecision {
+        cluster_name: decision.cluster_name.clone(),
+        reason,
+        ..*decision
+    }
+}
+
 /// It is eligible, but others have a higher score.
 pub(crate) fn outscored(cluster: &str, affinity: i32, spread: i32) -> ClusterDecision {
     ClusterDecision {

@@ -81,6 +81,15 @@ pub fn lag(binding: &Binding) -> i64 {
         })
 }
 
+/// Whether a binding asks for a version, and its status is not about its current spec yet.
+#[must_use]
+pub fn is_unreported(binding: &Binding) -> bool {
+    let status = binding.status.as_ref();
+    !binding.spec.resource_snapshot_name.is_empty()
+        && binding.metadata.deletion_timestamp.is_none()
+        && (status.is_none_or(|status| status.conditions.is_none()) || lag(binding) > 0)
+}
+
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;

@@ -14,6 +14,7 @@ pub mod health;
 pub mod kstatus;
 pub mod kubefleet;
 pub mod managed_fields;
+pub mod omissions;
 pub mod processing;
 pub mod ready;
 pub mod run_transitions;

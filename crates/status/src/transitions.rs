@@ -37,6 +37,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::text;
 
 use crate::conditions::{find, status};
+use crate::omissions::selected_clusters;
 use crate::processing::is_timeout;
 
 /// Maximum number of clusters with their own event for one change. The others are only counted.
@@ -186,7 +187,7 @@ fn rollout_started(
     if is.is_empty() || is == was || (was.is_empty() && agreed) {
         return None;
     }
-    let clusters = text::count(entries(new).count(), "cluster");
+    let clusters = text::count(selected_clusters(new), "cluster");
     Some(Transition {
         is_warning: false,
         reason: Reason::RolloutStarted.as_str().to_owned(),
@@ -210,7 +211,7 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
         if status(condition) != Status::True || is.is_empty() || (was_true && index(old) == is) {
             return None;
         }
-        let clusters = text::count(entries(new).count(), "cluster");
+        let clusters = text::count(selected_clusters(new), "cluster");
         let note = format!("{what}: resource snapshot {is}, on {clusters}");
         Some(Transition {
             note,

@@ -5,3 +5,4 @@ mod common;
 mod matrix;
 mod properties;
 mod seed;
+mod sizes;

@@ -267,7 +267,7 @@ fn a_thousand_clusters_fit() {
         }
     }
     let result = world.run(1_000);
-    assert!(result.omitted_clusters > 0);
+    assert_eq!(result.omitted_clusters, 0);
     assert!(size(&result) <= 1 << 20);
     assert!(size(&result) > 900_000, "room is used");
     let entries = result.status.placement_statuses.unwrap_or_default();

@@ -20,6 +20,7 @@ use windlass_api::{Condition, ObjectKey};
 use windlass_plan::placement::status::selected_before;
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
+use windlass_status::omissions::omitted_available;
 use windlass_status::transitions::placement_deletion_held;
 
 use super::clock::Clocks;
@@ -231,7 +232,8 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     });
     let silence = silence.map(|silence| {
         let since = silence.last_transition_time.0;
-        format!("unreachable since {since}; last report: {}", state(shown))
+        let last = shown.map(|_| format!("; last report: {}", state(shown)));
+        format!("unreachable since {since}{}", last.unwrap_or_default())
     });
     let reported: Vec<String> = silence
         .into_iter()
@@ -328,8 +330,8 @@ fn available(placement: &Placement) -> String {
     format!("{available}/{selected}")
 }
 
-/// How many clusters have everything available, and how many are selected. The clusters that a large status omits are
-/// known to be available only if the whole placement is.
+/// How many clusters have everything available, and how many are selected. This includes the clusters that a large
+/// status omits.
 pub fn counts(placement: &Placement) -> (usize, usize) {
     let selected = selected(placement);
     let holds = |entry: &&&PerClusterPlacementStatus| {
@@ -341,7 +343,9 @@ pub fn counts(placement: &Placement) -> (usize, usize) {
     let everywhere = Stage::Available.placement_type(Scope::of(placement));
     let is_everywhere =
         of_placement(placement).is_some_and(|c| c.type_ == everywhere && c.status == "True");
-    let available = selected.iter().filter(holds).count() + if is_everywhere { omitted } else { 0 };
+    let noted = placement.status.as_ref().and_then(omitted_available);
+    let unlisted = noted.unwrap_or(if is_everywhere { omitted } else { 0 });
+    let available = selected.iter().filter(holds).count() + unlisted;
     (available, selected.len() + omitted)
 }
 

@@ -1,0 +1,64 @@
+//! Shorter forms of a cluster's entry. The cluster's binding has the details.
+
+use windlass_api::Condition;
+use windlass_api::conditions::{BindingReason, SCHEDULED, Stage, Status};
+use windlass_api::placement::PerClusterPlacementStatus as Entry;
+use windlass_status::conditions::status;
+
+use crate::cluster::{CHANGE_PENDING, is_change_pending};
+use crate::reachable;
+
+/// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
+pub fn drop_repeats(entry: &mut Entry) {
+    let is_pending = is_change_pending(entry);
+    let conditions = entry.conditions.as_deref_mut().unwrap_or_default();
+    let is_done = !is_pending && conditions.iter().all(|c| status(c) == Status::True);
+    for condition in conditions {
+        let message = match BindingReason::parse(&condition.reason) {
+            Some(BindingReason::AllWorkSynced) => "Version has been sent",
+            Some(BindingReason::NoOverrideSpecified) => "",
+            Some(BindingReason::RolloutStarted) if is_done => "",
+            _ => continue,
+        };
+        if status(condition) == Status::True {
+            condition.message = message.to_owned();
+        }
+    }
+}
+
+/// The name, the index, the last condition, and the conditions that KubeFleet does not have.
+pub fn brief(entry: &Entry) -> Entry {
+    let Some((last, earlier)) = entry.conditions.as_deref().and_then(<[_]>::split_last) else {
+        return with(entry, None);
+    };
+    let is_extension = |c: &&Condition| c.type_ != SCHEDULED && Stage::parse(&c.type_).is_none();
+    let kept = earlier.iter().filter(is_extension).chain([last]);
+    with(entry, Some(kept.cloned().collect()))
+}
+
+/// The name, the index and one condition without its message: Reachable if that is False, and else the last one.
+/// There is no room for the condition ChangePending, so its type becomes the message.
+pub fn minimal(entry: &Entry) -> Entry {
+    let last = entry.conditions.iter().flatten().next_back();
+    let kept = reachable::mark_of(entry).or(last).map(|kept| Condition {
+        type_: kept.type_.clone(),
+        status: kept.status.clone(),
+        reason: kept.reason.clone(),
+        message: match is_change_pending(entry) {
+            true => CHANGE_PENDING.to_owned(),
+            false => String::new(),
+        },
+        observed_generation: kept.observed_generation,
+        last_transition_time: kept.last_transition_time.clone(),
+    });
+    with(entry, kept.map(|kept| vec![kept]))
+}
+
+fn with(entry: &Entry, conditions: Option<Vec<Condition>>) -> Entry {
+    Entry {
+        cluster_name: entry.cluster_name.clone(),
+        observed_resource_index: entry.observed_resource_index.clone(),
+        conditions,
+        ..Entry::default()
+    }
+}
