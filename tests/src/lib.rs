@@ -265,6 +265,8 @@ impl Fleet {
             .args([program, "--kubeconfig", &kubeconfig.to_string_lossy()])
             .args(["--metrics-bind-address", &format!("127.0.0.1:{port}")])
             .args(flags)
+            // As in a large fleet, most objects in the caches are packed.
+            .env("WINDLASS_DECODED_OBJECTS", "32")
             .envs(variables.iter().copied())
             .stderr(log.expect("the log can be written"))
             .spawn()

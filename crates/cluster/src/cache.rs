@@ -21,7 +21,9 @@ mod field;
 mod object;
 pub mod once;
 mod outage;
+mod packed;
 mod set;
+mod slot;
 mod source;
 mod store;
 #[cfg(test)]
@@ -36,12 +38,15 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
 use content::Content;
-use object::{Delta, Kind, Object, trim_metadata, typed};
+use object::{Kind, Object, trim_metadata, typed};
 pub use set::CacheSet;
+pub use slot::Similar;
+use slot::{Codec, Slot};
 pub use store::version;
 pub use windlass_api::ObjectKey;
 
@@ -129,11 +134,11 @@ where
         }
     }
 
-    fn report(&self, delta: Delta, initial: bool) {
+    fn report(&self, key: ObjectKey, [old, new]: [Option<Arc<dyn Object>>; 2], initial: bool) {
         (self.on_change)(&Change {
-            key: delta.key,
-            old: delta.old.and_then(typed),
-            new: delta.new.and_then(typed),
+            key,
+            old: old.and_then(typed),
+            new: new.and_then(typed),
             initial,
         });
     }
@@ -186,30 +191,54 @@ where
         config: watcher::Config,
         options: CacheOptions<K>,
     ) -> Self {
-        let cache = Self::detached(name, options);
+        Self::detached(name, options).watch(name, api, config)
+    }
+
+    /// As [`Self::start`], for very many similar objects. Those that were not used for a while take about a tenth of
+    /// the memory, and reading them takes longer.
+    #[must_use]
+    pub fn start_packed(
+        name: &'static str,
+        api: Api<K>,
+        config: watcher::Config,
+        options: CacheOptions<K>,
+        similar: Similar,
+    ) -> Self
+    where
+        K: Serialize,
+    {
+        Self::new(name, options, Some(Codec::new::<K>(similar))).watch(name, api, config)
+    }
+
+    fn watch(self, name: &'static str, api: Api<K>, config: watcher::Config) -> Self {
         let url = api.resource_url().to_owned();
         let source = source::Source::new(api.into_client(), url, config, K::metadata_api());
-        feed::start(name, &cache.content, source);
-        cache
+        feed::start(name, &self.content, source);
+        self
     }
 
     /// A cache without a watch. [`Self::start`] fills one, and tests of readers fill one manually.
     #[must_use]
     pub fn detached(name: &'static str, options: CacheOptions<K>) -> Self {
+        Self::new(name, options, None)
+    }
+
+    fn new(name: &'static str, options: CacheOptions<K>, codec: Option<Codec>) -> Self {
         let mut indexes = Vec::new();
         for index in &options.indexes {
             indexes.push(index.name);
         }
         Self {
             trim: options.trim,
-            content: Content::new(name, Arc::new(options), indexes),
+            content: Content::new(name, Arc::new(options), indexes, codec),
         }
     }
 
     /// The object of that key.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
-        typed(self.content.store.read().get(key)?)
+        let slot = self.content.store.read().get(key)?;
+        typed(slot.object())
     }
 
     /// Every object, by key.
@@ -229,7 +258,51 @@ where
     /// The objects with a value of an index, by key. An undeclared index finds nothing.
     #[must_use]
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
-        all_typed(self.content.by_index(index, value))
+        all_typed(
+            self.content
+                .by_index(index, value, |_, slot| Arc::clone(slot)),
+        )
+    }
+
+    /// The keys of those objects. This and the next three methods unpack nothing.
+    #[must_use]
+    pub fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
+        self.content.by_index(index, value, |key, _| key.clone())
+    }
+
+    /// The values that those objects have for another index.
+    #[must_use]
+    pub fn values_by_index(
+        &self,
+        index: &'static str,
+        value: &str,
+        other: &'static str,
+    ) -> Vec<String> {
+        let other = self.content.position(other);
+        let slots = self
+            .content
+            .by_index(index, value, |_, slot| Arc::clone(slot));
+        let all = slots.iter().flat_map(|slot| &slot.indexed);
+        let found = all.filter(|(position, _)| Some(*position) == other);
+        found.map(|(_, value)| value.to_string()).collect()
+    }
+
+    /// The first value that the object of that key has for an index.
+    #[must_use]
+    pub fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
+        let position = self.content.position(index)?;
+        let slot = self.content.store.read().get(key)?;
+        let found = slot.indexed.iter().find(|(at, _)| *at == position);
+        found.map(|(_, value)| value.to_string())
+    }
+
+    /// All values of an index, in any order.
+    #[must_use]
+    pub fn index_values(&self, index: &'static str) -> Vec<String> {
+        let position = self.content.position(index);
+        let store = self.content.store.read();
+        let values = position.into_iter().flat_map(|at| store.index_values(at));
+        values.map(str::to_owned).collect()
     }
 
     /// How many objects there are.
@@ -325,10 +398,10 @@ where
     Arc::new(object)
 }
 
-fn all_typed<K: Send + Sync + 'static>(objects: Vec<Arc<dyn Object>>) -> Vec<Arc<K>> {
+fn all_typed<K: Send + Sync + 'static>(objects: Vec<Arc<Slot>>) -> Vec<Arc<K>> {
     let mut all = Vec::with_capacity(objects.len());
     for object in objects {
-        if let Some(object) = typed(object) {
+        if let Some(object) = typed(object.object()) {
             all.push(object);
         }
     }

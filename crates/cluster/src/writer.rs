@@ -25,6 +25,7 @@ mod url;
 
 pub use self::url::escape as escape_name;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
@@ -33,6 +34,7 @@ use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::sync::Semaphore;
 use windlass_api::finalizers;
 
 use self::body::Body;
@@ -77,6 +79,9 @@ pub struct Writer {
     field_manager: &'static str,
     timeout: Duration,
     gate: Gate,
+    /// What the server does with unknown fields in a replace.
+    field_validation: &'static str,
+    in_flight: Option<Arc<Semaphore>>,
 }
 
 impl Writer {
@@ -88,6 +93,27 @@ impl Writer {
             field_manager,
             timeout: REQUEST_TIMEOUT,
             gate: Gate::default(),
+            field_validation: "Ignore",
+            in_flight: None,
+        }
+    }
+
+    /// The writer that, together with its clones, sends at most so many writes at a time. More would only wait in the
+    /// server, in front of other requests.
+    #[must_use]
+    pub fn with_concurrency(self, writes: usize) -> Self {
+        Self {
+            in_flight: Some(Arc::new(Semaphore::new(writes))),
+            ..self
+        }
+    }
+
+    /// The writer whose replaces fail if the server would drop an unknown field.
+    #[must_use]
+    pub fn with_strict_fields(self) -> Self {
+        Self {
+            field_validation: "Strict",
+            ..self
         }
     }
 
@@ -149,6 +175,19 @@ impl Writer {
                 .put(&url_of(object)?, "", &Body::of(object, &kind)?)
                 .await?,
         )
+    }
+
+    /// As [`Self::replace`], and ends the tracking of managed fields. That makes the object smaller, and every later
+    /// write cheaper. A create can't do this. Use it only for objects that nobody applies.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn replace_untracked<K>(&self, mut object: K) -> Result<K, ApiError>
+    where
+        K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
+    {
+        object.meta_mut().managed_fields = Some(vec![Default::default()]);
+        self.replace(&object).await
     }
 
     /// Adds a finalizer to an object that was read before. Returns the updated object, or none if it already had the

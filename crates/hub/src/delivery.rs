@@ -50,6 +50,7 @@ use windlass_render::parent::{Parent, Rival};
 use windlass_status::digest::Digest;
 
 use self::demand::{Occasion, Watched};
+use crate::caches::BY_CLUSTER;
 use crate::contents::Contents;
 use crate::lanes::Lanes;
 use crate::members::Members;
@@ -110,15 +111,20 @@ impl Delivery {
     }
 
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
-        let Some(binding) = self.world.bindings.get(key) else {
+        // A binding is unpacked only when it is its turn.
+        let cluster = self.world.bindings.index_value(key, BY_CLUSTER);
+        let place = cluster.map(|cluster| self.lanes.enter(&cluster, key));
+        if matches!(place, Some(None)) {
+            return Ok(Next::Event);
+        }
+        let Some(binding) = place.as_ref().and_then(|_| self.world.bindings.get(key)) else {
             self.members.note_held(key, false);
             self.world.confirmed.forget(key);
+            self.world.awaited.forget(key);
+            self.lanes.skip(key);
             return Ok(Next::Event);
         };
         log_binding(&binding);
-        let Some(_place) = self.lanes.enter(&binding.spec.target_cluster, key) else {
-            return Ok(Next::Event);
-        };
         let traces = &self.world.observer.traces;
         let step = traces.step(&parent(&binding), "deliver", precise_now());
         let step = step.on(&binding.spec.target_cluster);

@@ -9,6 +9,9 @@ use windlass_api::ObjectKey;
 
 /// Maximum number of bindings of one cluster. If a lane is full, the worker leaves its key there and continues.
 const WIDTH: usize = 4;
+/// While this many bindings are processed, each cluster gets only one place. Clusters that hang then hold no more than
+/// their share of the workers.
+const CROWDED: usize = 256;
 
 /// See the module. Clones share everything.
 #[derive(Clone)]
@@ -17,9 +20,29 @@ pub struct Lanes {
 }
 
 struct Inner {
-    lanes: Mutex<HashMap<String, Lane>>,
+    state: Mutex<State>,
     /// Called with a key when it is its turn.
     resume: Box<dyn Fn(ObjectKey) + Send + Sync>,
+}
+
+#[derive(Default)]
+struct State {
+    lanes: HashMap<String, Lane>,
+    running: usize,
+    /// The cluster of each key that was resumed and has not come back yet.
+    resumed: HashMap<ObjectKey, String>,
+}
+
+impl State {
+    /// The key whose turn it is in a lane.
+    fn next(&mut self, cluster: &str) -> Option<ObjectKey> {
+        let lane = self.lanes.get_mut(cluster)?;
+        let next = lane.waiting.pop_front();
+        if lane.running == 0 && lane.waiting.is_empty() {
+            self.lanes.remove(cluster);
+        }
+        next.inspect(|key| drop(self.resumed.insert(key.clone(), cluster.to_owned())))
+    }
 }
 
 #[derive(Default)]
@@ -39,7 +62,7 @@ impl Lanes {
     #[must_use]
     pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Self {
         let inner = Inner {
-            lanes: Mutex::default(),
+            state: Mutex::default(),
             resume: Box::new(resume),
         };
         Self {
@@ -50,45 +73,66 @@ impl Lanes {
     /// A place for a key. None if the lane is full: `resume` gets the key when it is its turn.
     #[must_use]
     pub fn enter(&self, cluster: &str, key: &ObjectKey) -> Option<Place> {
-        let mut lanes = self.inner.lanes.lock();
-        let lane = lanes.entry(cluster.to_owned()).or_default();
-        if lane.running >= WIDTH {
+        let state = &mut *self.inner.state.lock();
+        state.resumed.remove(key);
+        let width = if state.running < CROWDED { WIDTH } else { 1 };
+        let lane = state.lanes.entry(cluster.to_owned()).or_default();
+        if lane.running >= width {
             if !lane.waiting.iter().any(|waiting| waiting == key) {
                 lane.waiting.push_back(key.clone());
             }
             return None;
         }
         lane.running += 1;
+        state.running += 1;
         Some(Place {
             inner: Arc::clone(&self.inner),
             cluster: cluster.to_owned(),
         })
     }
+
+    /// A key no longer needs a place. If it was its turn, it is now that of the next one.
+    pub fn skip(&self, key: &ObjectKey) {
+        let mut state = self.inner.state.lock();
+        let next = state.resumed.remove(key).and_then(|lane| state.next(&lane));
+        drop(state);
+        next.into_iter().for_each(&self.inner.resume);
+    }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
-        let next = {
-            let mut lanes = self.inner.lanes.lock();
-            let Some(lane) = lanes.get_mut(&self.cluster) else {
-                return;
-            };
+        let mut state = self.inner.state.lock();
+        state.running -= 1;
+        if let Some(lane) = state.lanes.get_mut(&self.cluster) {
             lane.running -= 1;
-            let next = lane.waiting.pop_front();
-            if lane.running == 0 && lane.waiting.is_empty() {
-                lanes.remove(&self.cluster);
-            }
-            next
-        };
-        if let Some(key) = next {
-            (self.inner.resume)(key);
         }
+        let next = state.next(&self.cluster);
+        drop(state);
+        next.into_iter().for_each(&self.inner.resume);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn in_a_crowd_each_cluster_gets_one_place_and_a_deleted_binding_passes_its_turn_on() {
+        let resumed: Arc<Mutex<Vec<String>>> = Arc::default();
+        let reported = Arc::clone(&resumed);
+        let lanes = Lanes::new(move |key| reported.lock().push(key.name));
+        let enter = |cluster: &str, key: &str| lanes.enter(cluster, &ObjectKey::cluster(key));
+        let crowd: Vec<_> = (0..CROWDED).map(|n| enter(&n.to_string(), "a")).collect();
+        assert!(crowd.iter().all(Option::is_some));
+        let first = enter("slow", "first");
+        assert!(first.is_some());
+        assert!(enter("slow", "deleted").is_none() && enter("slow", "last").is_none());
+        drop(first);
+        assert_eq!(*resumed.lock(), ["deleted"]);
+        lanes.skip(&ObjectKey::cluster("deleted"));
+        assert_eq!(*resumed.lock(), ["deleted", "last"]);
+    }
 
     #[test]
     fn a_full_lane_keeps_its_keys_and_lets_others_pass() {
@@ -109,7 +153,7 @@ mod tests {
         assert!(lanes.enter("slow", &key("x")).is_some());
         drop(places);
         assert!(
-            lanes.inner.lanes.lock().is_empty(),
+            lanes.inner.state.lock().lanes.is_empty(),
             "nothing is kept of clusters at rest"
         );
     }

@@ -7,11 +7,13 @@
 //! and [`preview`] shows what would happen.
 
 pub mod addons;
+mod awaited;
 pub mod caches;
 pub(crate) mod confirmed;
 pub mod contents;
 mod decisions;
 pub mod delivery;
+mod fleet_changes;
 pub mod heartbeat;
 mod history;
 pub mod installed;

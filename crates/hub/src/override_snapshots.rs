@@ -8,7 +8,6 @@ use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::overrides::plan::{Facts, Fate, plan};
-use windlass_plan::owner::named_by;
 
 use crate::caches::BY_OVERRIDE;
 use crate::caches::overrides::cached::Cached;
@@ -134,8 +133,7 @@ impl OverrideActor {
             .collect();
         let plan = plan(fate, &facts);
         if let (Some(index), Some(of)) = (plan.create, of) {
-            let bindings = self.world.bindings.list();
-            let named = bindings.iter().flat_map(|binding| named_by(&binding.spec));
+            let named = self.world.bindings.all_related(BY_OVERRIDE);
             let index = index.max(newest::beyond(key, named));
             let mut index = newest::free(of, cache, index);
             // A rollback would take a new snapshot for the lost one that a run names.
@@ -167,7 +165,10 @@ impl OverrideActor {
 
     fn facts<K: Cached>(&self, of: Option<&K>, snapshot: &K::Snapshot) -> Facts {
         let key = ObjectKey::of(snapshot);
-        let bindings = self.world.bindings.by_index(BY_OVERRIDE, &key.to_string());
+        let bindings = self
+            .world
+            .bindings
+            .keys_by_index(BY_OVERRIDE, &key.to_string());
         let in_use = !bindings.is_empty() || self.world.runs.name_override(&key);
         newest::facts(of, snapshot, in_use)
     }

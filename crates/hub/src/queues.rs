@@ -5,6 +5,7 @@ use std::hash::Hash;
 use windlass_api::ObjectKey;
 use windlass_cluster::Queue;
 
+use crate::fleet_changes::FleetChanges;
 use crate::own_statuses::OwnStatuses;
 use crate::rate_limit::RateLimit;
 
@@ -25,6 +26,8 @@ pub struct Queues {
     pub addons: Queue<String>,
     /// Limits how often placements are reconciled.
     pub(crate) rate_limit: RateLimit,
+    /// Changes of clusters that placements have been enqueued for.
+    pub(crate) fleet_changes: FleetChanges,
     /// Statuses that this process is writing.
     pub(crate) own: OwnStatuses,
 }

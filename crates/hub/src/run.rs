@@ -46,8 +46,10 @@ const REPOSITORY_WORKERS: usize = 16;
 /// Maximum number of Addons processed at the same time. Each may wait for its repository. An idle worker costs
 /// little.
 const ADDON_WORKERS: usize = 256;
-/// Maximum number of clusters processed at the same time.
-const CLUSTER_WORKERS: usize = 16;
+/// Maximum number of clusters processed at the same time. The probe of a cluster that hangs takes 10 s.
+const CLUSTER_WORKERS: usize = 512;
+/// Maximum number of writes to the hub at the same time, for delivery and for member clusters each.
+const PARALLEL_WRITES: usize = 64;
 
 /// Options of the hub.
 #[derive(Clone, Debug)]
@@ -220,7 +222,7 @@ impl Hub {
         };
         let members = Members::new(
             world.clone(),
-            writer.clone(),
+            writer.clone().with_concurrency(PARALLEL_WRITES),
             setup.requests.clone(),
             policy,
             &setup.registry,
@@ -266,7 +268,7 @@ impl Hub {
                 world.clone(),
                 contents,
                 members.clone(),
-                writer,
+                writer.with_concurrency(PARALLEL_WRITES),
                 report_back,
                 confinement,
             )),

@@ -42,10 +42,10 @@ use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, 
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::cache::OnChange;
+use windlass_cluster::queue::Depth;
 use windlass_cluster::{Cache, Change, Queue};
 use windlass_member::claim;
 use windlass_member::watches::Wake;
-use windlass_plan::binding_status::clock::is_under_way;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::copies::OVERRIDE_COPIES;
 use windlass_plan::overrides::permission;
@@ -59,7 +59,7 @@ use windlass_plan::works::names::placements_of;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
-use self::changes::{bindings_concerned, delivery_differs, status_alone};
+use self::changes::{bindings_concerned, delivery_differs, may_have_clock, status_alone};
 use crate::caches::addons::AddonCaches;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::cached::Cached;
@@ -74,6 +74,9 @@ use crate::queues::{Queues, enqueue};
 
 /// How long changes of Nodes are collected, because the Nodes of a cluster often change together.
 const NODE_DEBOUNCE: Duration = Duration::from_millis(500);
+/// How long changes of health are collected while more than [`MANY_CLUSTERS`] are being processed.
+const HEALTH_DEBOUNCE: Duration = Duration::from_secs(5);
+const MANY_CLUSTERS: usize = 64;
 
 /// See the module. Clones share everything.
 #[derive(Clone)]
@@ -172,7 +175,7 @@ impl Triggers {
             let queues = &this.queues;
             this.observer.binding_changed(change);
             match status_alone(change) {
-                Some(parent) => queues.rate_limit.add(&queues.placements, parent),
+                Some(parent) => this.binding_status(parent),
                 None => enqueue_parents(&queues.placements, change),
             }
             if this.is_delivery_due(change) {
@@ -186,6 +189,12 @@ impl Triggers {
                 queues.clusters.add(old.spec.target_cluster.clone());
             }
         })
+    }
+
+    /// Only the status of a binding of this placement has changed.
+    pub(crate) fn binding_status(&self, placement: ObjectKey) {
+        let queues = &self.queues;
+        queues.rate_limit.add(&queues.placements, placement);
     }
 
     fn is_delivery_due(&self, change: &Change<Binding>) -> bool {
@@ -225,13 +234,22 @@ impl Triggers {
             let all = delivery_differs(old, new);
             let contact_differs =
                 old.and_then(unreachable_since) != new.and_then(unreachable_since);
-            if all || is_reachable_again || contact_differs || relabelled || !concerns.to_none() {
-                let leaves = new.is_some_and(|new| new.metadata.deletion_timestamp.is_some());
+            let leaves = new.is_some_and(|new| new.metadata.deletion_timestamp.is_some());
+            // At the start, every binding and placement is enqueued anyway.
+            if change.initial {
+                return;
+            }
+            if all
+                || is_reachable_again
+                || contact_differs
+                || relabelled
+                || leaves && !concerns.to_none()
+            {
                 for binding in bindings.by_index(BY_CLUSTER, &change.key.name) {
                     // The effect of overrides depends on the labels. Clocks stop while a cluster is away.
                     if all
                         || relabelled && !named_by(&binding.spec).is_empty()
-                        || is_reachable_again && is_under_way(&binding)
+                        || is_reachable_again && may_have_clock(&binding)
                     {
                         enqueue(&queues.bindings, ObjectKey::of(&*binding), change.initial);
                     }
@@ -246,6 +264,7 @@ impl Triggers {
             if concerns.to_none() {
                 return;
             }
+            queues.fleet_changes.note(concerns);
             for placement in placements.list() {
                 let key = ObjectKey::of(&*placement);
                 let is_namespaced = !key.namespace.is_empty();
@@ -273,24 +292,38 @@ impl Triggers {
 
     /// A member cluster has become healthy, or no longer is.
     pub fn health(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
-        for binding in bindings.by_index(BY_CLUSTER, cluster) {
-            self.queues.bindings.add(ObjectKey::of(&*binding));
-            if let Some(placement) = placement_of(&*binding) {
-                self.queues.placements.add(placement);
-            }
+        // After a start or an outage, many clusters change together. One reconcile of a placement then covers them.
+        let Depth {
+            live,
+            initial,
+            working,
+            ..
+        } = self.queues.clusters.depth();
+        let wait = match live + initial + working > MANY_CLUSTERS {
+            true => HEALTH_DEBOUNCE,
+            false => Duration::ZERO,
+        };
+        for binding in bindings.keys_by_index(BY_CLUSTER, cluster) {
+            self.queues.bindings.add(binding);
+        }
+        for placement in bindings.related(BY_CLUSTER, cluster, BY_PLACEMENT) {
+            self.queues.placements.add_after(placement, wait);
         }
     }
 
     /// A member cluster has answered. Its deadlines had passed while nobody knew whether it was there.
     pub fn overdue(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
         let all = bindings.by_index(BY_CLUSTER, cluster);
-        for binding in all.iter().filter(|binding| is_under_way(binding)) {
+        for binding in all.iter().filter(|binding| may_have_clock(binding)) {
             self.queues.bindings.add(ObjectKey::of(&**binding));
         }
     }
 
     /// A member cluster reports again after a silence: any placement may select it.
     pub fn silence_ended(&self, placements: &ScopedCache<Placement>) {
+        self.queues
+            .fleet_changes
+            .note(ClusterChange::of(None, None));
         for placement in placements.list() {
             self.queues.placements.add(ObjectKey::of(&*placement));
         }
@@ -322,8 +355,8 @@ impl Triggers {
                 queues.clusters.add(cluster.clone());
             }
             for placement in placements_of(work) {
-                for binding in bindings.by_index(BY_TARGET, &target(&placement, &cluster)) {
-                    queues.bindings.add_after(ObjectKey::of(&*binding), wait);
+                for binding in bindings.keys_by_index(BY_TARGET, &target(&placement, &cluster)) {
+                    queues.bindings.add_after(binding, wait);
                 }
             }
         })

@@ -16,11 +16,13 @@ use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::Index;
+use windlass_cluster::cache::Similar;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
 use windlass_plan::owner::named_by;
 use windlass_plan::owner::placement_of;
 use windlass_plan::snapshots::Groups;
 
+use crate::awaited::Awaited;
 use crate::caches::BY_CLUSTER;
 use crate::caches::BY_NAME;
 use crate::caches::addons::AddonCaches;
@@ -66,6 +68,8 @@ pub struct World {
     pub addons: AddonCaches,
     /// The bindings whose status this process has checked on their clusters.
     pub(crate) confirmed: Confirmed,
+    /// The statuses of bindings that wait for their agents.
+    pub(crate) awaited: Awaited,
     /// The last decision of each placement.
     pub(crate) decisions: Decisions,
     /// What the stored versions of each placement contain.
@@ -85,10 +89,14 @@ impl World {
         let all = watcher::Config::default;
         let triggers = &Triggers::new(queues.clone(), observer.clone());
         let addons = AddonCaches::start(client, caches, &queues, triggers);
-        let bindings = ScopedCache::start("bindings", client, caches, || CacheOptions {
-            indexes: binding_indexes(),
-            trim: Some(tighten_binding),
-            on_change: triggers.binding(),
+        let bindings = ScopedCache::start_each(client, caches, |api| {
+            let options = CacheOptions {
+                indexes: binding_indexes(),
+                trim: Some(tighten_binding),
+                on_change: triggers.binding(),
+            };
+            let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
+            Cache::start_packed("bindings", api, all(), options, similar)
         });
         let placements = ScopedCache::start("placements", client, caches, || CacheOptions {
             trim: Some(tighten_placement),
@@ -141,6 +149,7 @@ impl World {
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
             pull: PullCaches::start(client, caches, triggers),
             confirmed: Confirmed::default(),
+            awaited: Awaited::default(),
             decisions: Decisions::default(),
             history: History::default(),
             triggers: triggers.clone(),
@@ -149,10 +158,12 @@ impl World {
         }
     }
 
-    /// Bindings of a placement, by name.
+    /// Bindings of a placement, by name. Those that wait for their agents have a status that is not written.
     #[must_use]
     pub fn bindings_of(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        self.bindings.under(BY_PLACEMENT, placement)
+        let mut bindings = self.bindings.under(BY_PLACEMENT, placement);
+        self.awaited.complete(&mut bindings);
+        bindings
     }
 
     /// Bindings of a placement for one cluster. This does not search through those of the whole fleet.

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedWork;
+use windlass_cluster::cache::Similar;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Discovery, Gate, Writer};
 use windlass_render::cause::Diagnoses;
@@ -106,7 +107,13 @@ impl Member {
                 Arc::clone(&memory),
             ),
             memory,
-            works: Cache::start("applied works", works, watcher::Config::default(), of_works),
+            works: Cache::start_packed(
+                "applied works",
+                works,
+                watcher::Config::default(),
+                of_works,
+                Similar::ByKey,
+            ),
             own,
             work_locks: DashMap::new(),
             contact: Mutex::default(),

@@ -15,6 +15,7 @@ use kube::{Api, Client};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
 use windlass_api::{ObjectKey, labels};
+use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::{assess, has_earlier_pods};
@@ -224,11 +225,12 @@ impl Watches {
             ..Default::default()
         };
         let labelled = watcher::Config::default().labels(&self.listener.scope.selector);
-        Cache::start(
+        Cache::start_packed(
             "placed",
             Api::all_with(self.client.clone(), resource),
             labelled,
             options,
+            Similar::ByKey,
         )
     }
 

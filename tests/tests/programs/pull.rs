@@ -176,6 +176,7 @@ fn agents_join(fleet: &Fleet) {
     let statuses = sum("update memberclusters/status");
     // ReadyToJoin by itself only where an agent took more than two seconds.
     assert!((AGENTS..=2 * AGENTS).contains(&statuses), "{joined:?}");
+    assert!(sum("create events") <= 10, "{joined:?}");
     let own = "ns fleet-member-agent-07";
     let label = r"{.metadata.labels.kubernetes-fleet\.io/is-fleet-resource}";
     assert_eq!(fleet.get("hub", own, label), "true");

@@ -5,6 +5,7 @@ mod app;
 mod index;
 mod ready;
 mod rollback;
+mod slow_agent;
 
 use windlass_tests::agents::Agents;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -24,6 +25,8 @@ pub(crate) fn tests() -> Vec<Group> {
         index::a_cluster_that_never_ran_a_version_shows_none,
         index::a_status_of_an_earlier_release_is_corrected,
         index::a_silent_agent_keeps_its_index,
+        slow_agent::a_late_answer_costs_one_status_write,
+        slow_agent::an_agent_that_never_answers_times_out,
         rollback::clusters_get_back_the_overrides_that_they_ran,
         rollback::a_tenants_rollback_keeps_the_administrators_override,
         rollback::each_rollback_goes_further_back,

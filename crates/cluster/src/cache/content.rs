@@ -9,8 +9,9 @@ use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Delta, Kind, Object};
-use super::store::{ListOutcome, Listed, Source, Store, version_of};
+use super::object::{Kind, Object};
+use super::slot::{Codec, Slot};
+use super::store::{Delta, ListOutcome, Listed, Source, Store, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
 
@@ -33,10 +34,11 @@ impl Content {
         name: &'static str,
         kind: Arc<dyn Kind>,
         indexes: Vec<&'static str>,
+        codec: Option<Codec>,
     ) -> Arc<Self> {
         Arc::new(Self {
             name,
-            store: RwLock::new(Store::new(Arc::clone(&kind), indexes)),
+            store: RwLock::new(Store::new(Arc::clone(&kind), indexes, codec)),
             kind,
             order: Mutex::new(()),
             synced: Flag::default(),
@@ -47,12 +49,27 @@ impl Content {
         })
     }
 
-    pub(super) fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<dyn Object>> {
-        let found = self.store.read().by_index(index, value);
-        found.unwrap_or_else(|| {
+    pub(super) fn position(&self, index: &'static str) -> Option<usize> {
+        let position = self.store.read().position(index);
+        if position.is_none() {
             tracing::error!(cache = self.name, index, "no such index");
-            Vec::new()
-        })
+        }
+        position
+    }
+
+    /// Something about each object with a value of an index.
+    pub(super) fn by_index<T>(
+        &self,
+        index: &'static str,
+        value: &str,
+        read: impl Fn(&ObjectKey, &Arc<Slot>) -> T,
+    ) -> Vec<T> {
+        let Some(position) = self.position(index) else {
+            return Vec::new();
+        };
+        let store = self.store.read();
+        let found = store.by_index(position, value);
+        found.map(|(key, slot)| read(key, slot)).collect()
     }
 
     pub(super) fn failure(&self) -> Option<ApiError> {
@@ -95,8 +112,9 @@ impl Content {
     /// large kind again does not need twice the memory.
     pub(super) fn row(&self, object: Arc<dyn Object>) -> Listed {
         let key = ObjectKey::of_metadata(object.metadata());
-        let is_known = self.store.read().has(&key, &*object);
-        (key, (!is_known).then_some(object))
+        let store = self.store.read();
+        let is_known = store.has(&key, &*object);
+        (key, (!is_known).then(|| store.slot(object)))
     }
 
     /// Replaces the content with a complete list. Returns objects whose state is still uncertain.
@@ -115,7 +133,7 @@ impl Content {
         newly_unreadable.iter().for_each(|object| self.warn(object));
         self.reports_list.store(true, Ordering::SeqCst);
         for change in changes {
-            self.kind.report(change, initial);
+            self.report(change, initial);
         }
         self.reports_list.store(false, Ordering::SeqCst);
         self.works();
@@ -157,7 +175,12 @@ impl Content {
         let _order = self.order.lock();
         let change = f(&mut self.store.write());
         if let Some(change) = change {
-            self.kind.report(change, false);
+            self.report(change, false);
         }
+    }
+
+    fn report(&self, Delta { key, old, new }: Delta, initial: bool) {
+        let states = [old, new].map(|slot| slot.as_ref().map(Slot::object));
+        self.kind.report(key, states, initial);
     }
 }

@@ -18,20 +18,14 @@ impl<K: Resource + Send + Sync + 'static> Object for K {
     }
 }
 
-/// A [`super::Change`] of an object of any kind.
-pub(super) struct Delta {
-    pub(super) key: ObjectKey,
-    pub(super) old: Option<Arc<dyn Object>>,
-    pub(super) new: Option<Arc<dyn Object>>,
-}
-
 /// Everything that a cache does with the type of its objects.
 pub(super) trait Kind: Send + Sync {
     /// Decodes and trims an object.
     fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>>;
     /// The object's values for the index at that position.
     fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String>;
-    fn report(&self, delta: Delta, initial: bool);
+    /// Reports the old and the new state of an object.
+    fn report(&self, key: ObjectKey, states: [Option<Arc<dyn Object>>; 2], initial: bool);
 }
 
 /// The object with its type. This always succeeds for the objects of a `Cache<K>`, because only it adds them.

@@ -17,7 +17,8 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Delta, Kind, Object};
+use super::object::{Kind, Object};
+use super::slot::{Codec, Slot, State};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;
@@ -31,8 +32,15 @@ pub(super) enum Source {
     Own,
 }
 
+/// A [`super::Change`] of an object of any kind.
+pub(super) struct Delta {
+    pub(super) key: ObjectKey,
+    pub(super) old: Option<Arc<Slot>>,
+    pub(super) new: Option<Arc<Slot>>,
+}
+
 /// One row of a list; no object if the cache already had exactly this state when the row arrived.
-pub(super) type Listed = (ObjectKey, Option<Arc<dyn Object>>);
+pub(super) type Listed = (ObjectKey, Option<Arc<Slot>>);
 
 /// The changes by a list.
 pub(super) struct ListOutcome {
@@ -48,8 +56,9 @@ pub(super) struct ListOutcome {
 pub(super) struct Store {
     objects: BTreeMap<Arc<ObjectKey>, Entry>,
     kind: Arc<dyn Kind>,
+    codec: Option<Arc<Codec>>,
     index_names: Vec<&'static str>,
-    indexes: Vec<HashMap<Box<str>, Keys>>,
+    indexes: Vec<HashMap<Arc<str>, Keys>>,
     tombstones: Tombstones,
     unreadable: BTreeMap<ObjectKey, Unreadable>,
     epoch: u64,
@@ -96,17 +105,22 @@ impl Keys {
 }
 
 struct Entry {
-    object: Arc<dyn Object>,
+    object: Arc<Slot>,
     /// The epoch in which an own write was added that the watch has not reported yet.
     pending: Option<u64>,
 }
 
 impl Store {
-    pub(super) fn new(kind: Arc<dyn Kind>, index_names: Vec<&'static str>) -> Self {
+    pub(super) fn new(
+        kind: Arc<dyn Kind>,
+        index_names: Vec<&'static str>,
+        codec: Option<Codec>,
+    ) -> Self {
         Self {
             objects: BTreeMap::new(),
             indexes: index_names.iter().map(|_| HashMap::new()).collect(),
             kind,
+            codec: codec.map(Arc::new),
             index_names,
             tombstones: Tombstones::default(),
             unreadable: BTreeMap::new(),
@@ -118,16 +132,16 @@ impl Store {
         self.objects.len()
     }
 
-    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<dyn Object>> {
+    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<Slot>> {
         self.objects.get(key).map(|entry| Arc::clone(&entry.object))
     }
 
-    pub(super) fn list(&self) -> Vec<Arc<dyn Object>> {
+    pub(super) fn list(&self) -> Vec<Arc<Slot>> {
         let entries = self.objects.values();
         entries.map(|entry| Arc::clone(&entry.object)).collect()
     }
 
-    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<dyn Object>> {
+    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<Slot>> {
         self.objects
             .range::<ObjectKey, _>(&ObjectKey::namespaced(namespace, "")..)
             .take_while(|(key, _)| key.namespace == namespace)
@@ -135,23 +149,48 @@ impl Store {
             .collect()
     }
 
-    /// None if there is no such index.
-    pub(super) fn by_index(&self, index: &str, value: &str) -> Option<Vec<Arc<dyn Object>>> {
-        let position = self.index_names.iter().position(|name| *name == index)?;
-        let keys = self.indexes[position].get(value);
-        Some(
-            keys.into_iter()
-                .flat_map(Keys::iter)
-                .filter_map(|key| self.get(key))
-                .collect(),
-        )
+    pub(super) fn position(&self, index: &str) -> Option<usize> {
+        self.index_names.iter().position(|name| *name == index)
+    }
+
+    /// The objects with a value of the index at that position.
+    pub(super) fn by_index(
+        &self,
+        position: usize,
+        value: &str,
+    ) -> impl Iterator<Item = (&ObjectKey, &Arc<Slot>)> {
+        let keys = self.indexes[position]
+            .get(value)
+            .into_iter()
+            .flat_map(Keys::iter);
+        keys.filter_map(|key| Some((&**key, &self.objects.get(key)?.object)))
+    }
+
+    /// The values that objects have for the index at that position, in any order.
+    pub(super) fn index_values(&self, position: usize) -> impl Iterator<Item = &str> {
+        self.indexes[position].keys().map(|value| &**value)
+    }
+
+    /// The form in which an object is stored.
+    pub(super) fn slot(&self, object: Arc<dyn Object>) -> Arc<Slot> {
+        let mut indexed = Vec::new();
+        for (position, map) in self.indexes.iter().enumerate() {
+            for value in self.kind.index_values(position, &*object) {
+                let known = map.get_key_value(value.as_str());
+                indexed.push((
+                    position,
+                    known.map_or_else(|| value.into(), |(known, _)| Arc::clone(known)),
+                ));
+            }
+        }
+        Slot::new(object, indexed, self.codec.clone())
     }
 
     /// Whether the cache contains exactly this state of this object.
     pub(super) fn has(&self, key: &ObjectKey, object: &dyn Object) -> bool {
         self.objects
             .get(key)
-            .is_some_and(|entry| same_state(&*entry.object, object))
+            .is_some_and(|entry| entry.object.state() == State::of(object.metadata()))
     }
 
     pub(super) fn unreadable(&self) -> Vec<Unreadable> {
@@ -166,8 +205,8 @@ impl Store {
     pub(super) fn put_unreadable(&mut self, object: &Unreadable) -> bool {
         let at = version_of(&object.metadata);
         let known = self.objects.get(&object.key).filter(|entry| {
-            entry.object.metadata().uid == object.metadata.uid
-                && stored_version(&*entry.object) >= at
+            entry.object.state().uid == object.metadata.uid.as_deref()
+                && entry.object.state().version() >= at
         });
         let noted = self.unreadable.get(&object.key).is_some_and(|noted| {
             noted.metadata.resource_version == object.metadata.resource_version
@@ -191,33 +230,30 @@ impl Store {
     /// Adds an object. None if that changes nothing.
     pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: Source) -> Option<Delta> {
         let key = ObjectKey::of_metadata(object.metadata());
+        let state = State::of(object.metadata());
         if source == Source::Own && is_gone(&*object) {
-            return self.remove(
-                &key,
-                object.metadata().uid.as_deref(),
-                stored_version(&*object),
-            );
+            return self.remove(&key, state.uid, state.version());
         }
-        if !self.tombstones.lets_through(&*object) {
+        if !self.tombstones.lets_through(state) {
             return None;
         }
         let pending = (source == Source::Own).then_some(self.epoch);
         if let Some(noted) = self.unreadable.get(&key) {
-            if stored_version(&*object) <= version_of(&noted.metadata) {
+            if state.version() <= version_of(&noted.metadata) {
                 return None;
             }
             self.unreadable.remove(&key);
-            return Some(self.put(key, object, pending));
+            return Some(self.put(key, self.slot(object), pending));
         }
         if let Some(entry) = self.objects.get_mut(&key)
-            && !is_newer(&*entry.object, &*object)
+            && !is_newer(entry.object.state(), state)
         {
-            if source == Source::Watch && same_state(&*entry.object, &*object) {
+            if source == Source::Watch && entry.object.state() == state {
                 entry.pending = None;
             }
             return None;
         }
-        Some(self.put(key, object, pending))
+        Some(self.put(key, self.slot(object), pending))
     }
 
     /// Records a deletion, with its version if that is known. None if that changes nothing.
@@ -235,9 +271,9 @@ impl Store {
         let entry = self.objects.get(key)?;
         // Another object may have taken the name. An object that has left the selector's view may have been written
         // since, and be in view again.
-        let another = uid.is_some() && entry.object.metadata().uid.as_deref() != uid;
+        let another = uid.is_some() && entry.object.state().uid != uid;
         let written_since =
-            entry.pending.is_some() && at.is_some() && stored_version(&*entry.object) > at;
+            entry.pending.is_some() && at.is_some() && entry.object.state().version() > at;
         if another || written_since {
             return None;
         }
@@ -264,7 +300,8 @@ impl Store {
             newest = newest.max(version_of(&object.metadata));
             // The last readable state stays if it belongs to the same object.
             let entry = self.objects.get(&object.key);
-            if entry.is_some_and(|entry| entry.object.metadata().uid == object.metadata.uid) {
+            if entry.is_some_and(|entry| entry.object.state().uid == object.metadata.uid.as_deref())
+            {
                 keys.insert(object.key.clone());
             }
             let version = &object.metadata.resource_version;
@@ -277,7 +314,7 @@ impl Store {
         for (key, object) in listed {
             match object {
                 Some(object) => {
-                    newest = newest.max(stored_version(&*object));
+                    newest = newest.max(object.state().version());
                     changes.extend(self.apply_listed(key.clone(), object));
                 }
                 None => newest = newest.max(self.confirm(&key)),
@@ -288,14 +325,14 @@ impl Store {
         let mut gone = Vec::new();
         let missing = |(key, _): &(&Arc<ObjectKey>, _)| !keys.contains(&***key);
         for (key, entry) in self.objects.iter().filter(missing) {
-            let newer_than_list = stored_version(&*entry.object) > newest || newest.is_none();
+            let newer_than_list = entry.object.state().version() > newest || newest.is_none();
             if entry.pending == Some(self.epoch) && newer_than_list {
                 doubtful.push(ObjectKey::clone(key));
             } else {
-                let at_the_earliest = newest.max(stored_version(&*entry.object));
+                let at_the_earliest = newest.max(entry.object.state().version());
                 gone.push((
                     Arc::clone(key),
-                    entry.object.metadata().uid.clone(),
+                    entry.object.state().uid.map(str::to_owned),
                     at_the_earliest,
                 ));
             }
@@ -311,16 +348,20 @@ impl Store {
         }
     }
 
-    fn apply_listed(&mut self, key: ObjectKey, object: Arc<dyn Object>) -> Option<Delta> {
-        if !self.tombstones.lets_through_listed(&*object, self.epoch) {
+    fn apply_listed(&mut self, key: ObjectKey, object: Arc<Slot>) -> Option<Delta> {
+        if !self
+            .tombstones
+            .lets_through_listed(object.state(), self.epoch)
+        {
             return None;
         }
         if let Some(entry) = self.objects.get_mut(&key) {
-            if same_state(&*entry.object, &*object) {
+            if entry.object.state() == object.state() {
                 entry.pending = None;
                 return None;
             }
-            if entry.pending == Some(self.epoch) && !is_newer(&*entry.object, &*object) {
+            if entry.pending == Some(self.epoch) && !is_newer(entry.object.state(), object.state())
+            {
                 return None;
             }
         }
@@ -334,20 +375,19 @@ impl Store {
         let entry = self.objects.get_mut(key)?;
         if entry.pending != Some(epoch) {
             entry.pending = None;
-            return stored_version(&*entry.object);
+            return entry.object.state().version();
         }
         None
     }
 
-    fn put(&mut self, key: ObjectKey, object: Arc<dyn Object>, pending: Option<u64>) -> Delta {
+    fn put(&mut self, key: ObjectKey, object: Arc<Slot>, pending: Option<u64>) -> Delta {
         let old = self.drop_entry(&key).and_then(|change| change.old);
         let shared = Arc::new(key.clone());
-        for (position, map) in self.indexes.iter_mut().enumerate() {
-            for value in self.kind.index_values(position, &*object) {
-                map.entry(value.into_boxed_str())
-                    .and_modify(|keys| keys.insert(&shared))
-                    .or_insert_with(|| Keys::One(Arc::clone(&shared)));
-            }
+        for (position, value) in &object.indexed {
+            self.indexes[*position]
+                .entry(Arc::clone(value))
+                .and_modify(|keys| keys.insert(&shared))
+                .or_insert_with(|| Keys::One(Arc::clone(&shared)));
         }
         self.objects.insert(
             shared,
@@ -365,13 +405,10 @@ impl Store {
 
     fn drop_entry(&mut self, key: &ObjectKey) -> Option<Delta> {
         let entry = self.objects.remove(key)?;
-        for (position, map) in self.indexes.iter_mut().enumerate() {
-            for value in self.kind.index_values(position, &*entry.object) {
-                if let Some(keys) = map.get_mut(value.as_str())
-                    && keys.remove(key)
-                {
-                    map.remove(value.as_str());
-                }
+        for (position, value) in &entry.object.indexed {
+            let map = &mut self.indexes[*position];
+            if map.get_mut(value).is_some_and(|keys| keys.remove(key)) {
+                map.remove(value);
             }
         }
         Some(Delta {
@@ -414,16 +451,13 @@ impl Tombstones {
         }
     }
 
-    fn lets_through(&mut self, object: &dyn Object) -> bool {
-        let Some((uid, tombstone)) = object
-            .metadata()
-            .uid
-            .as_ref()
-            .and_then(|uid| self.by_uid.get_key_value(uid))
+    fn lets_through(&mut self, object: State<'_>) -> bool {
+        let Some((uid, tombstone)) = object.uid.and_then(|uid| self.by_uid.get_key_value(uid))
         else {
             return true;
         };
-        let newer = matches!((stored_version(object), tombstone.at), (Some(version), Some(at)) if version > at);
+        let newer =
+            matches!((object.version(), tombstone.at), (Some(version), Some(at)) if version > at);
         if newer {
             let uid = uid.clone();
             self.by_uid.remove(&uid);
@@ -432,8 +466,8 @@ impl Tombstones {
     }
 
     /// A list overrides what was recorded before it started.
-    fn lets_through_listed(&mut self, object: &dyn Object, epoch: u64) -> bool {
-        if let Some(uid) = &object.metadata().uid
+    fn lets_through_listed(&mut self, object: State<'_>, epoch: u64) -> bool {
+        if let Some(uid) = object.uid
             && self
                 .by_uid
                 .get(uid)
@@ -451,24 +485,15 @@ pub fn version<K: Resource>(object: &K) -> Option<u64> {
     version_of(object.meta())
 }
 
-fn stored_version(object: &dyn Object) -> Option<u64> {
-    version_of(object.metadata())
-}
-
 pub(super) fn version_of(metadata: &ObjectMeta) -> Option<u64> {
     metadata.resource_version.as_deref()?.parse().ok()
 }
 
-fn is_newer(old: &dyn Object, new: &dyn Object) -> bool {
-    match (stored_version(old), stored_version(new)) {
+fn is_newer(old: State<'_>, new: State<'_>) -> bool {
+    match (old.version(), new.version()) {
         (Some(old), Some(new)) => new > old,
-        _ => old.metadata().resource_version != new.metadata().resource_version,
+        _ => old.resource_version != new.resource_version,
     }
-}
-
-fn same_state(a: &dyn Object, b: &dyn Object) -> bool {
-    a.metadata().resource_version == b.metadata().resource_version
-        && a.metadata().uid == b.metadata().uid
 }
 
 /// Whether the answer to a write shows the last state of an object: it is being deleted, and nothing blocks that.

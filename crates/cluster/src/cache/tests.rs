@@ -135,8 +135,8 @@ fn whoever_is_told_of_a_list_sees_all_of_it() {
     let cache = Cache::detached("test", options);
     *cell.lock() = Some(cache.clone());
     cache.content.begin_list();
-    let rows =
-        ["a", "b", "c"].map(|name| (key(name), Some(trimmed(object(name, name, 1, "x"), None))));
+    let row = |name| cache.content.row(trimmed(object(name, name, 1, "x"), None));
+    let rows = ["a", "b", "c"].map(row);
     cache.content.finish_list(rows.into(), Vec::new());
     assert_eq!(*seen.lock(), [3, 3, 3]);
 }

@@ -82,6 +82,10 @@ impl Writer {
                 .header(http::header::CONTENT_TYPE, content_type)
                 .body(body.into_bytes())
                 .map_err(|error| Failure::Unsent(ApiError::Rejected(error.to_string())))?;
+            let _place = match &self.in_flight {
+                Some(places) => places.acquire().await.ok(),
+                None => None,
+            };
             let exchange = exchange(&self.client, request, self.timeout);
             self.gate.pass(failpoint::pass(path, exchange)).await
         })
@@ -142,8 +146,8 @@ impl Writer {
             ));
         };
         let path = format!(
-            "{url}{subresource}?fieldManager={}&fieldValidation=Ignore",
-            self.field_manager
+            "{url}{subresource}?fieldManager={}&fieldValidation={}",
+            self.field_manager, self.field_validation
         );
         let lost = match self
             .send_checked::<Answer>(Method::PUT, &path, body.text.clone())

@@ -43,6 +43,13 @@ pub fn api_in<K: Scoped>(client: Client, namespace: &str) -> Api<K> {
     }
 }
 
+fn parse_key(text: String) -> ObjectKey {
+    match text.split_once('/') {
+        Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
+        None => ObjectKey::cluster(text),
+    }
+}
+
 /// See the module. Clones share the caches.
 pub struct ScopedCache<K> {
     cluster: Cache<K>,
@@ -67,9 +74,18 @@ impl<K: Scoped> ScopedCache<K> {
         caches: &CacheSet,
         options: impl Fn() -> CacheOptions<K>,
     ) -> Self {
+        let start = |api| Cache::start(name, api, watcher::Config::default(), options());
+        Self::start_each(client, caches, start)
+    }
+
+    /// Starts both watches with this function.
+    pub(crate) fn start_each(
+        client: &Client,
+        caches: &CacheSet,
+        start: impl Fn(Api<K>) -> Cache<K>,
+    ) -> Self {
         let start = |scope| {
-            let api = Api::all_with(client.clone(), &scope);
-            let cache = Cache::start(name, api, watcher::Config::default(), options());
+            let cache = start(Api::all_with(client.clone(), &scope));
             caches.add(&K::plural(&scope), cache)
         };
         Self {
@@ -107,6 +123,38 @@ impl<K: Scoped> ScopedCache<K> {
         let mut all = self.cluster.by_index(index, value);
         all.extend(self.namespaced.by_index(index, value));
         all
+    }
+
+    /// See [`Cache::keys_by_index`].
+    pub(crate) fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
+        let mut all = self.cluster.keys_by_index(index, value);
+        all.extend(self.namespaced.keys_by_index(index, value));
+        all
+    }
+
+    /// See [`Cache::index_value`].
+    pub(crate) fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
+        self.of(key).index_value(key, index)
+    }
+
+    /// See [`Cache::values_by_index`], for another index whose values are keys.
+    pub(crate) fn related(
+        &self,
+        index: &'static str,
+        value: &str,
+        other: &'static str,
+    ) -> Vec<ObjectKey> {
+        let both = [&self.cluster, &self.namespaced].into_iter();
+        both.flat_map(|cache| cache.values_by_index(index, value, other))
+            .map(parse_key)
+            .collect()
+    }
+
+    /// All values of an index whose values are keys, in any order.
+    pub(crate) fn all_related(&self, index: &'static str) -> impl Iterator<Item = ObjectKey> {
+        let both = [&self.cluster, &self.namespaced].into_iter();
+        both.flat_map(move |cache| cache.index_values(index))
+            .map(parse_key)
     }
 
     /// The objects in the scope of that key whose index value is the key's text.

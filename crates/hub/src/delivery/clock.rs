@@ -28,11 +28,46 @@ impl Delivery {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> Result<Option<Duration>, ApiError> {
+        let (status, again) = self.next_status(binding, about, fill);
+        self.put(binding, status, true).await?;
+        Ok(again)
+    }
+
+    /// As [`Self::write_status`], while an agent has not answered. The status stays in memory ([`crate::awaited`]) if
+    /// it only says that.
+    pub(super) async fn await_status(
+        &self,
+        binding: &Binding,
+        about: About<'_>,
+        fill: impl FnOnce(&mut Report<'_>),
+    ) -> Result<Option<Duration>, ApiError> {
+        let (status, again) = self.next_status(binding, about, fill);
+        let stored = binding.status.as_ref();
+        let is_news = status.failed_placements.is_some()
+            || has_timed_out(&status)
+            || self.members.is_silent(&binding.spec.target_cluster)
+            // The stored status claims to be about this version, so it must be corrected.
+            || stored.is_some_and(|stored| stored.observed_digest == status.observed_digest);
+        if is_news {
+            self.put(binding, status, true).await?;
+        } else if self.world.awaited.set(binding, &status) {
+            self.world.triggers.binding_status(parent(binding));
+        }
+        Ok(again)
+    }
+
+    fn next_status(
+        &self,
+        binding: &Binding,
+        about: About<'_>,
+        fill: impl FnOnce(&mut Report<'_>),
+    ) -> (BindingStatus, Option<Duration>) {
+        let awaited = self.world.awaited.of(binding);
+        let binding = awaited.as_ref().unwrap_or(binding);
         let terms = self.terms(binding);
         let (mut status, wake) = terms.status(binding, about, fill);
         self.note_running(binding, &mut status);
-        self.put(binding, status, true).await?;
-        Ok(self.until(binding, wake, terms.now))
+        (status, self.until(binding, wake, terms.now))
     }
 
     /// A delivery failed for a temporary reason. The hub learned nothing about the objects, so their last known state
@@ -117,6 +152,9 @@ impl Delivery {
             true => None,
             false => send(status, &previous, write).await?,
         };
+        if self.world.awaited.forget(&ObjectKey::of(binding)) {
+            self.world.triggers.binding_status(parent(binding));
+        }
         if written.is_none() {
             skipped(Skipped::Binding(Scope::of(binding)));
         }

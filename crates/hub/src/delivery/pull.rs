@@ -9,7 +9,7 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
-use windlass_plan::binding_status::report::RemovalWait;
+use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
 use windlass_plan::works::plan::{DesiredWorks, Group};
 use windlass_plan::works::withheld::is_refused;
@@ -76,14 +76,17 @@ impl Delivery {
                     true => Vec::new(),
                     false => self.pull.current(cluster, &vetted.desired),
                 };
-                let late = self
-                    .write_status(binding, About::Given(digest, content), |report| {
-                        report.reading(reading, &refused(manifests));
-                        report.check_against_works(differing.iter().map(|work| &**work));
-                        report.leftovers(&verdicts.leftovers);
-                        report.reported_back(mirror::copy_result(copied.as_ref()));
-                    })
-                    .await?;
+                let (about, is_complete) = (About::Given(digest, content), reading.is_complete);
+                let fill = |report: &mut Report<'_>| {
+                    report.reading(reading, &refused(manifests));
+                    report.check_against_works(differing.iter().map(|work| &**work));
+                    report.leftovers(&verdicts.leftovers);
+                    report.reported_back(mirror::copy_result(copied.as_ref()));
+                };
+                let late = match is_complete {
+                    true => self.write_status(binding, about, fill).await?,
+                    false => self.await_status(binding, about, fill).await?,
+                };
                 let next = match copied {
                     Some(Err(error)) => Next::Backoff(error.retry_after()),
                     Some(Ok((_, Some(again)))) => Next::After(again),

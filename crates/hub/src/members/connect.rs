@@ -144,6 +144,7 @@ impl Members {
             state: Arc::new(Mutex::new(previous.unwrap_or_else(|| Liveness {
                 known_since: KnownSince::now(),
                 answered: None,
+                has_failed: false,
                 problem: "it has not answered yet".to_owned(),
                 unauthorized: false,
                 version: None,

@@ -30,6 +30,7 @@ use jiff::Timestamp;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Opts, Registry};
+use tokio::sync::Semaphore;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels};
@@ -52,6 +53,8 @@ use crate::world::World;
 
 /// Limit for one probe.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);
+/// Maximum number of clusters that are prepared for their agents at the same time.
+const PREPARING: usize = 32;
 
 /// How clusters are monitored.
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +82,10 @@ pub struct Members {
     held: Arc<DashSet<ObjectKey>>,
     profiles: Profiles,
     agents: Arc<DashMap<String, pull::Agent>>,
+    /// Limits how many clusters are prepared for their agents at a time, so that the first ones join early.
+    preparing: Arc<Semaphore>,
+    /// When an agent last reported for the first time.
+    last_arrival: Arc<Mutex<Option<Instant>>>,
     /// When clusters last sent a sign of life, as last passed on to placements.
     contacts: Arc<DashMap<String, Timestamp>>,
     /// Clusters whose bindings wait for a sign of life.
@@ -115,6 +122,7 @@ struct Connection {
 struct Liveness {
     known_since: KnownSince,
     answered: Option<(Instant, Timestamp)>,
+    has_failed: bool,
     problem: String,
     unauthorized: bool,
     version: Option<String>,
@@ -149,6 +157,8 @@ impl Members {
             asked_to_leave: Arc::default(),
             held: Arc::default(),
             agents: Arc::default(),
+            preparing: Arc::new(Semaphore::new(PREPARING)),
+            last_arrival: Arc::default(),
             contacts: Arc::default(),
             awaiting_contact: Arc::default(),
             identity: Arc::default(),
@@ -384,13 +394,13 @@ impl Members {
     async fn probe(&self, name: &str, connection: &Connection) -> Option<String> {
         let answer = tokio::time::timeout(PROBE_LIMIT, connection.client.apiserver_version()).await;
         let now = clock::monotonic();
-        let was;
+        let is_news;
         let is;
         let problem;
         {
             let mut state = connection.state.lock();
             let answers = matches!(answer, Ok(Ok(_)));
-            was = state.healthy;
+            let was = state.healthy;
             match answer {
                 Ok(Ok(version)) => {
                     state.answered = Some((now, clock::now()));
@@ -412,12 +422,15 @@ impl Members {
                 state.healthy = Some(false);
             }
             is = state.healthy;
+            state.has_failed |= !answers;
+            // The connection has just woken everything, so a first probe that succeeds changes nothing.
+            is_news = was != is && state.has_failed;
             problem = (!answers).then(|| state.problem.clone());
         }
         self.healthy
             .with_label_values(&[name])
             .set(i64::from(is == Some(true)));
-        if was != is {
+        if is_news {
             tracing::debug!(healthy = is, "the cluster's health has changed");
             self.wake(name);
         }

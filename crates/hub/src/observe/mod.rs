@@ -18,6 +18,7 @@ mod traces;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
@@ -38,7 +39,7 @@ use windlass_rollout::{Outcome, Verdict};
 use windlass_status::addon_transitions::{of_addon, of_repository};
 use windlass_status::digest::Digest;
 use windlass_status::run_transitions::of_run;
-use windlass_status::transitions::{Transition, of_member, of_placement};
+use windlass_status::transitions::{NAMED, Transition, of_member, of_placement};
 
 pub use self::actors::{Skipped, rolled_up, selects, skipped};
 use self::addons::AddonObserver;
@@ -64,6 +65,8 @@ pub struct Observer {
     runs: RunObserver,
     addons: AddonObserver,
     blocked: Blocked,
+    /// When the last events about joining clusters were sent.
+    joins: Arc<Mutex<Vec<clock::Instant>>>,
     pub(crate) traces: Traces,
 }
 
@@ -96,6 +99,7 @@ impl Observer {
             runs,
             addons,
             blocked,
+            joins: Arc::default(),
             traces: Traces::default(),
         })
     }
@@ -198,8 +202,21 @@ impl Observer {
     pub fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
         let Some(new) = new else { return };
         for transition in of_member(old.status.as_ref(), new) {
-            self.record_event(old, transition);
+            if transition.action == "Join" && !self.has_room_for_join() {
+                tracing::info!(reason = transition.reason, "{}", transition.note);
+            } else {
+                self.record_event(old, transition);
+            }
         }
+    }
+
+    /// When a whole fleet joins, an event per cluster would add a sixth to the writes, and tell nobody anything.
+    fn has_room_for_join(&self) -> bool {
+        let (mut joins, now) = (self.joins.lock(), clock::monotonic());
+        joins.retain(|at| now.saturating_duration_since(*at) < Duration::from_secs(60));
+        let has_room = joins.len() < NAMED;
+        joins.extend(has_room.then_some(now));
+        has_room
     }
 
     /// An update run has changed.

@@ -9,11 +9,14 @@ use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_cluster::Writer;
 use windlass_cluster::clock::Instant;
+use windlass_plan::placement::other_clusters::OtherClusters;
 use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::Debounce;
 use super::deleted_overrides::DeletedOverrides;
+use super::pacing::Pacing;
 use crate::contents::Contents;
+use crate::fleet_changes::Counts;
 use crate::members::Members;
 use crate::select::Resources;
 use crate::world::World;
@@ -25,7 +28,9 @@ pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
 #[derive(Default)]
 pub(super) struct Memory {
     /// When the next status may be written.
-    pub(super) status_from: Option<Instant>,
+    pub(super) pacing: Option<Pacing>,
+    /// What the last plan for the whole fleet has found, and after which changes.
+    pub(super) others: Option<(Counts, Arc<OtherClusters>)>,
     /// When the numbers in the messages of waiting evictions may be updated again.
     pub(super) numbers_from: Option<Instant>,
     /// How snapshots are spaced.

@@ -9,7 +9,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::clock;
 use windlass_plan::demand::Selected;
 use windlass_plan::placement::picture::Writes;
-use windlass_plan::placement::plan::{PlacementPlan, ineligible};
+use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::placement::policy::decided_generation;
 use windlass_plan::selection::error::SelectError;
 
@@ -27,7 +27,7 @@ impl Actor {
             Some(SelectError::User(_)) => Selected::Invalid,
             Some(SelectError::Unwritten(_) | SelectError::Api { .. }) => Selected::Failing,
         };
-        let mut later = ineligible(picture);
+        let mut later = self.note_clusters(picture, &state.clusters, plan);
         if picture.writes != Writes::Expected {
             let clusters = plan.schedule.selected.iter();
             later.extend(clusters.map(|decision| decision.cluster_name.clone()));

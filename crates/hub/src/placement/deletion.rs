@@ -253,7 +253,7 @@ impl Actor {
             let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);
             self.world.placements.observe(live);
-            self.hold_status(&key, size);
+            self.hold_status(&key, size, Duration::ZERO);
         }
         Ok(None)
     }

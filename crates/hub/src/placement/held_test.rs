@@ -73,7 +73,7 @@ async fn a_status_that_is_held_back_is_not_made() {
     .unwrap();
     let placement = Arc::new(placement);
     let key = ObjectKey::of(&*placement);
-    actor.hold_status(&key, 1024 * 1024);
+    actor.hold_status(&key, 1024 * 1024, Duration::ZERO);
     let before = rolled_up(&registry);
     for _ in 0..100 {
         let mut state = actor.begin(&placement);

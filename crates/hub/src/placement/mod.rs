@@ -5,6 +5,7 @@
 //! its order, so that the state is valid after each write.
 
 pub mod actor;
+mod clusters;
 pub mod copy;
 pub mod debounce;
 mod decision;
@@ -15,6 +16,7 @@ pub mod evictions;
 mod held_test;
 mod missing;
 mod overrides;
+mod pacing;
 mod picture;
 /// Empty: protection is in [`windlass_plan::placement::protection`]. Programs may still name this module.
 pub mod protection {}

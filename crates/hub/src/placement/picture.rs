@@ -84,14 +84,15 @@ impl Actor {
         let key = picture.key();
         self.refresh(&mut picture);
         picture.runs = self.open_runs(&key);
-        picture.clusters = self.world.clusters.list();
         let unreadable = self.world.clusters.unreadable().into_iter();
         picture.unreadable = unreadable.map(|cluster| cluster.key.name).collect();
         picture.status_form = self.status_form;
+        self.expect_reports(placement);
         let status_wait = self.status_held(&key);
         picture.status_waits = status_wait.is_some();
         let evictions_wait = self.add_evictions(&mut picture);
         State {
+            clusters: self.read_clusters(&mut picture),
             picture,
             selected: None,
             timers: status_wait.into_iter().chain(evictions_wait).collect(),
@@ -105,7 +106,7 @@ impl Actor {
     /// Plans. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
-            let mut plan = plan::plan(&state.picture);
+            let mut plan = plan::plan_with(&state.picture, state.clusters.others());
             let Some(missing) = &plan.missing else {
                 if plan.status.is_some() {
                     rolled_up();

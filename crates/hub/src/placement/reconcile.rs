@@ -29,6 +29,7 @@ use super::actor::{Actor, REFUSED_RETRY, until};
 use super::debounce::Debounce;
 use super::picture::lasting;
 use super::state::State;
+use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
 use crate::worker::{Next, work};
 
@@ -83,7 +84,11 @@ impl Actor {
         let Some(placement) = self.world.placements.get(key) else {
             return self.missing(key).await;
         };
-        let bindings = self.world.bindings_of(key).len();
+        let bindings = self
+            .world
+            .bindings
+            .keys_by_index(BY_PLACEMENT, &key.to_string())
+            .len();
         self.world.queues.rate_limit.begins(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
             self.world.decisions.forget(key);

@@ -177,7 +177,9 @@ impl Actor {
         let _own = self.world.queues.own.write(run, &status);
         let mut changed = run.clone();
         changed.status = Some(status);
-        let live = self.writer.replace_status(&changed).await?;
+        // The CRD of an earlier release would drop the compressed clusters.
+        let writer = self.writer.clone().with_strict_fields();
+        let live = writer.replace_status(&changed).await?;
         self.world.observer.run_status(run, live.status.as_ref());
         self.world.runs.observe(live);
         Ok(())

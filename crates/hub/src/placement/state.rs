@@ -6,9 +6,12 @@ use windlass_cluster::ApiError;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::protection::Protected;
 
+use super::clusters::Clusters;
+
 /// The picture of a reconcile, and when the next one is due.
 pub(super) struct State {
     pub(super) picture: Picture,
+    pub(super) clusters: Clusters,
     /// What the selectors find, and what protection adds; none if that is unknown.
     pub(super) selected: Option<Protected>,
     /// When to reconcile again even if nothing changes, for each reason.

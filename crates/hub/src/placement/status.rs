@@ -1,17 +1,35 @@
 //! When the status of a placement is written.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_api::ObjectKey;
+use windlass_api::conditions::{Stage, placement_scheduled};
 use windlass_api::placement::PlacementStatus;
-use windlass_api::scoped::{Placement, Scope};
+use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::placement::status::pause_after;
 use windlass_plan::report_back::{self, ReportBackMode};
 use windlass_plan::selection::outcome::Selection;
+use windlass_status::conditions::{find, is_true};
+use windlass_status::freshness::is_unreported;
+use windlass_status::transitions::failing;
 
 use super::actor::Actor;
+use super::pacing::Pacing;
+use crate::caches::BY_PLACEMENT;
 use crate::observe::{Skipped, skipped};
+
+/// Whether the written status is about the current spec, and says that the rollout has not finished.
+fn is_rolling(placement: &Placement) -> bool {
+    let (scope, status) = (Scope::of(placement), placement.status.as_ref());
+    let list = status.and_then(|status| status.conditions.as_deref());
+    let list = list.unwrap_or_default();
+    let scheduled = find(list, placement_scheduled(scope));
+    scheduled.is_some_and(|one| one.observed_generation == placement.metadata.generation)
+        && [Stage::Available, Stage::DiffReported]
+            .iter()
+            .all(|stage| !is_true(list, stage.placement_type(scope)))
+}
 
 impl Actor {
     /// Writes a status that does not have to wait ([`Self::status_held`]), if it differs. Returns when to continue if
@@ -26,23 +44,45 @@ impl Actor {
             return Ok(None);
         }
         let key = ObjectKey::of(placement);
+        let began = clock::monotonic();
         let (size, again) = self.put_status(placement, status).await?;
-        self.hold_status(&key, size);
+        self.hold_status(&key, size, clock::monotonic() - began);
         Ok(again)
     }
 
     /// How long the next status of a placement must wait.
     pub(super) fn status_held(&self, placement: &ObjectKey) -> Option<Duration> {
-        let from = self.memory.get(placement)?.status_from?;
-        let wait = from.saturating_duration_since(clock::monotonic());
-        (!wait.is_zero()).then_some(wait)
+        self.memory.get(placement)?.pacing?.wait(clock::monotonic())
+    }
+
+    /// Records how many clusters are about to report. A failure, a new spec and the start of a rollout don't wait for
+    /// them.
+    pub(super) fn expect_reports(&self, placement: &Placement) {
+        let key = ObjectKey::of(placement);
+        // Without the statuses that only wait for an agent.
+        let bindings = self.world.bindings.under(BY_PLACEMENT, &key);
+        let has_failed = |binding: &Arc<Binding>| {
+            let status = binding.status.as_ref().filter(|_| !is_unreported(binding));
+            status.is_some_and(|status| {
+                let objects = status.failed_placements.as_deref().unwrap_or_default();
+                failing(status.conditions.as_deref().unwrap_or_default(), objects).is_some()
+            })
+        };
+        let unreported = match is_rolling(placement) && !bindings.iter().any(has_failed) {
+            true => bindings.iter().filter(|one| is_unreported(one)).count(),
+            false => 0,
+        };
+        if let Some(mut memory) = self.memory.get_mut(&key)
+            && let Some(pacing) = &mut memory.pacing
+        {
+            pacing.expect(unreported, clock::monotonic());
+        }
     }
 
     /// Records that a status of that size was written.
-    pub(super) fn hold_status(&self, placement: &ObjectKey, size: usize) {
-        let from = clock::monotonic() + pause_after(size);
+    pub(super) fn hold_status(&self, placement: &ObjectKey, size: usize, took: Duration) {
         let mut memory = self.memory.entry(placement.clone()).or_default();
-        memory.status_from = Some(from);
+        memory.pacing = Some(Pacing::after_write(size, took, clock::monotonic()));
     }
 
     /// Statuses that are copied to the hub's objects contain their generations, which can change alone.

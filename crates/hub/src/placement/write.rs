@@ -63,7 +63,7 @@ impl Actor {
         for changed in &plan.update {
             self.world
                 .policies
-                .observe(self.writer.replace(changed).await?);
+                .observe(self.writer.replace_untracked(changed.clone()).await?);
         }
         for old in &plan.expired {
             self.writer.delete(&**old).await?;
@@ -113,7 +113,7 @@ impl Actor {
             Write::Replace(binding) => self
                 .world
                 .bindings
-                .observe(self.writer.replace(binding).await?),
+                .observe(self.writer.replace_untracked(binding.clone()).await?),
             Write::Delete(binding) => {
                 let marked = self.given_up(binding, Cause::Deselected).await?;
                 self.writer.delete(&marked).await?;

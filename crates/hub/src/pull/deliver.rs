@@ -22,8 +22,7 @@ use windlass_status::defaults::EffectiveApply;
 use super::abandon::abandon;
 use crate::caches::works::PullCaches;
 
-/// Minimum time that an agent gets before its binding reports that the hub waits for it. If it answers in time, this
-/// saves a write.
+/// Minimum time that an agent gets before the placement reports that the hub waits for it.
 const ANSWER: Duration = Duration::from_secs(5);
 /// Maximum of that time. The hub waits longer while answers are slow, because more writes would not help a busy API
 /// server.
@@ -206,8 +205,7 @@ impl Pull {
     }
 
     async fn replace(&self, desired: &DesiredWorks, item: &Item) -> Result<(), ApiError> {
-        let sent = build(desired, item);
-        let mut live = self.writer.replace(&sent).await?;
+        let mut live = self.writer.replace_untracked(build(desired, item)).await?;
         if !is_current(&meta_of(&live), item.digest) {
             // Somebody had already changed it to the desired content, so the generation has not changed.
             let generation = live.metadata.generation.unwrap_or_default();

@@ -12,6 +12,7 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::placement::protection::{is_protected, protects_all};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::report_back;
+use windlass_status::freshness::is_unreported;
 
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::ScopedCache;
@@ -46,8 +47,13 @@ pub(super) fn bindings_concerned(
     }
     match timeout_of(old) == timeout_of(new) {
         true => Vec::new(),
-        false => of(&is_under_way),
+        false => of(&may_have_clock),
     }
+}
+
+/// While an agent has not answered, the clock of its binding is not in the stored status.
+pub(super) fn may_have_clock(binding: &Binding) -> bool {
+    is_under_way(binding) || is_unreported(binding)
 }
 
 /// The placement of a binding of which only the status has changed. Its reconcile can wait for a moment.

@@ -4,6 +4,7 @@ pub mod bindings;
 pub mod evictions;
 pub mod history;
 pub mod open;
+pub mod other_clusters;
 pub mod picture;
 pub mod plan;
 pub mod policy;

@@ -20,6 +20,7 @@ use windlass_scheduler::{
 };
 
 use super::bindings::{BindingPlan, Desired};
+use super::other_clusters::OtherClusters;
 use super::picture::{Picture, Writes};
 use super::policy::PolicyPlan;
 use super::run_facts::RunFacts;
@@ -33,11 +34,20 @@ use crate::snapshots::LatestSnapshot;
 /// Decides everything.
 #[must_use]
 pub fn plan(picture: &Picture) -> PlacementPlan {
+    plan_with(picture, None)
+}
+
+/// As [`plan`]. With `others`, the picture needs only the clusters that have bindings.
+#[must_use]
+pub fn plan_with(picture: &Picture, others: Option<&OtherClusters>) -> PlacementPlan {
     let mut plan = match &picture.unselected {
         None => rollout(picture),
         Some(_) => unchanged(picture),
     };
     if picture.unselected.is_none() {
+        if let Some(others) = others {
+            others.complete(&mut plan.schedule);
+        }
         let status = policy::decisions(picture, &plan.policy, &plan.schedule);
         plan.policy.status = Some(status);
     }

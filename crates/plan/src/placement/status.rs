@@ -17,6 +17,7 @@ use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
+use windlass_scheduler::with_short_reason;
 use windlass_status::conditions::{NewCondition, find, remove, set};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
@@ -96,8 +97,8 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan) -> Draft {
         }
     };
     let others = contents.shared(Some(&plan.policy.latest), latest);
-    let decisions = schedule.selected.iter().chain(schedule.shown());
-    let decisions: Vec<ClusterDecision> = decisions.cloned().collect();
+    let selected = schedule.selected.iter().map(|one| shown(picture, one));
+    let decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
     let mut message = vec![schedule.message.clone()];
     message.extend(notes(picture));
     message.extend(schedule.trouble.iter().cloned());
@@ -127,6 +128,14 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan) -> Draft {
     Draft {
         status,
         missing: contents.missing,
+    }
+}
+
+/// The decision for a selected cluster, as its entry shows it.
+fn shown(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
+    match picture.status_form {
+        StatusForm::KubeFleet => decision.clone(),
+        StatusForm::Observed(_) => with_short_reason(decision),
     }
 }
 
@@ -161,7 +170,7 @@ pub(super) fn undecided(
     let outcome = Outcome {
         scheduling,
         in_force: Some(generation),
-        decisions: &decisions_of(placement, &picture.bindings),
+        decisions: &decisions_of(picture),
         policy_snapshot: None,
         held: &held,
         latest,
@@ -296,10 +305,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
         resources_of: &resources_of,
         status_form: outcome.status_form,
         run: outcome.run,
-        budget: Budget {
-            rest: size_of_rest(&picture.placement),
-            ..Budget::default()
-        },
+        budget: Budget::for_clusters(bindings.keys().copied(), size_of_rest(&picture.placement)),
     };
     let unreachable = match outcome.status_form {
         StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
@@ -449,8 +455,9 @@ fn counts(binding: &Binding, policy: Option<&str>) -> bool {
 }
 
 /// The current decisions according to the bindings, with the last reported reasons.
-fn decisions_of(placement: &Placement, bindings: &[Arc<Binding>]) -> Vec<ClusterDecision> {
-    let entries = placement
+fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
+    let entries = picture
+        .placement
         .status
         .iter()
         .flat_map(|status| status.placement_statuses.iter().flatten());
@@ -463,7 +470,7 @@ fn decisions_of(placement: &Placement, bindings: &[Arc<Binding>]) -> Vec<Cluster
         .collect();
     let decision = |binding: &Arc<Binding>| {
         let cluster = &binding.spec.target_cluster;
-        let mut decision = binding.spec.cluster_decision.clone();
+        let mut decision = shown(picture, &binding.spec.cluster_decision);
         decision.cluster_name.clone_from(cluster);
         decision.selected = true;
         if let Some(reason) = reported.get(cluster.as_str()) {
@@ -471,7 +478,10 @@ fn decisions_of(placement: &Placement, bindings: &[Arc<Binding>]) -> Vec<Cluster
         }
         decision
     };
-    let counted = bindings.iter().filter(|binding| counts(binding, None));
+    let counted = picture
+        .bindings
+        .iter()
+        .filter(|binding| counts(binding, None));
     counted.map(decision).collect()
 }
 

@@ -31,6 +31,8 @@ use crate::worker::Next;
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
 const ARRIVAL: Duration = Duration::from_secs(2);
+/// The same while the agents of other clusters arrive.
+const LATE_ARRIVAL: Duration = Duration::from_secs(60);
 /// Number of missed heartbeats after which an agent counts as silent.
 const MISSED: u32 = 3;
 
@@ -59,8 +61,11 @@ impl Members {
         if cluster.metadata.deletion_timestamp.is_some() {
             return self.leave_pull(&cluster).await;
         }
+        let turn = self.preparing.acquire().await;
         let cluster = &*self.ensure_marks(cluster).await?;
-        let not_ready = match self.prepare(cluster).await {
+        let prepared = self.prepare(cluster).await;
+        drop(turn);
+        let not_ready = match prepared {
             Ok(waits) => waits,
             Err(ApiError::Rejected(why)) => Some(format!(
                 "The hub can't prepare the namespace and rights of the cluster's agent: {why}"
@@ -73,8 +78,12 @@ impl Members {
         let agent = self.agent(&name);
         let now = clock::monotonic();
         let waited = now.saturating_duration_since(agent.known_since.moment.instant);
-        if report.is_none() && not_ready.is_none() && waited < ARRIVAL && cluster.status.is_none() {
-            return Ok(Next::After(ARRIVAL.saturating_sub(waited)));
+        if cluster.status.is_none() && not_ready.is_none() {
+            if report.is_some() {
+                *self.last_arrival.lock() = Some(now);
+            } else if let Some(wait) = self.time_to_arrive(waited, now) {
+                return Ok(Next::After(wait));
+            }
         }
         let retry = not_ready.is_some();
         let heartbeat_every = self.heartbeat_every(cluster);
@@ -106,6 +115,15 @@ impl Members {
         } else {
             Next::After(check)
         })
+    }
+
+    /// How much longer an agent may take. While those of other clusters keep arriving, it is probably on its way, too.
+    fn time_to_arrive(&self, waited: Duration, now: Instant) -> Option<Duration> {
+        let last = self.last_arrival.lock().filter(|_| waited < LATE_ARRIVAL);
+        let quiet = last.map_or(waited, |last| {
+            waited.min(now.saturating_duration_since(last))
+        });
+        ARRIVAL.checked_sub(quiet).filter(|left| !left.is_zero())
     }
 
     /// Creates everything that the agent needs. None if it exists; otherwise what that waits for.

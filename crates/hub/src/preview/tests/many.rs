@@ -11,7 +11,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, Time};
 use windlass_plan::placement::bindings::Digests;
-use windlass_plan::placement::plan::{PlacementPlan, plan};
+use windlass_plan::placement::other_clusters::OtherClusters;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::{PlacementPlan, plan, plan_with};
 use windlass_plan::placement::policy::verdict;
 use windlass_plan::placement::status::{Outcome, roll_up};
 use windlass_scheduler::MAX_DECISIONS;
@@ -106,6 +108,50 @@ fn status(hub: &Hub, plan: &PlacementPlan) -> Aggregate {
 }
 
 #[test]
+fn a_plan_for_the_bound_clusters_equals_one_for_the_whole_fleet() {
+    let spread = json!([{"topologyKey": "env", "maxSkew": 1}]);
+    let north = json!({"clusterAffinity": {"requiredDuringSchedulingIgnoredDuringExecution":
+        {"clusterSelectorTerms": [{"labelSelector": {"matchLabels": {"env": "north"}}}]}}});
+    for (policy, bound) in [
+        (json!({"placementType": "PickAll", "affinity": north}), 300),
+        (
+            json!({"placementType": "PickN", "numberOfClusters": 7, "topologySpreadConstraints": spread}),
+            7,
+        ),
+        (
+            json!({"placementType": "PickN", "numberOfClusters": 400, "affinity": north}),
+            300,
+        ),
+        (
+            json!({"placementType": "PickFixed", "clusterNames": ["c0001", "missing"]}),
+            1,
+        ),
+    ] {
+        let mut hub = hub(&policy);
+        let others_of =
+            |picture: &Picture| OtherClusters::of(picture, &plan(picture), &BTreeSet::new());
+        assert!(others_of(&hub.live().picture).is_none(), "no bindings yet");
+        carry_out(&mut hub);
+        let whole = hub.live().picture;
+        let others = others_of(&whole).unwrap();
+        let needed = others.needed(&whole).unwrap();
+        assert_eq!(needed.len(), bound, "{policy}");
+        let mut narrow = whole.clone();
+        narrow
+            .clusters
+            .retain(|cluster| needed.contains(cluster.metadata.name.as_deref().unwrap()));
+        let (expected, found) = (plan(&whole), plan_with(&narrow, Some(&others)));
+        assert!(found.bindings.is_empty() && found.status.is_some());
+        assert_eq!(
+            (found.status, found.policy.status),
+            (expected.status, expected.policy.status)
+        );
+        narrow.bindings.pop();
+        assert_eq!(others.needed(&narrow), None, "a binding is gone");
+    }
+}
+
+#[test]
 fn everything_everywhere() {
     let mut hub = hub(&Value::Null);
     let plan = carry_out(&mut hub);
@@ -129,7 +175,7 @@ fn everything_everywhere() {
     assert!(decisions.iter().all(|decision| decision.selected));
     assert_eq!(decisions[999].cluster_name, "c0999");
 
-    // The placement lists what fits, failing clusters first, and reports how many are omitted.
+    // The placement lists all clusters, but only the failing ones with details.
     for name in ["c0700", "c1499"] {
         let mut bindings = hub.bindings.values_mut();
         let binding = bindings.find(|b| b.spec.target_cluster == name).unwrap();
@@ -154,16 +200,16 @@ fn everything_everywhere() {
         .iter()
         .map(|e| e.cluster_name.as_deref().unwrap())
         .collect();
-    assert!(listed.is_sorted() && rolled.omitted_clusters > 0);
-    assert_eq!(listed.len() + rolled.omitted_clusters, MANY);
+    assert!(listed.is_sorted());
+    assert_eq!((listed.len(), rolled.omitted_clusters), (MANY, 0));
     assert!(listed.contains(&"c0700") && listed.contains(&"c1499"));
     let size = serde_json::to_vec(&rolled.status).unwrap().len();
-    assert!(size < MEBIBYTE && size > MEBIBYTE * 9 / 10, "{size}");
+    assert!(size < MEBIBYTE / 3, "{size}");
     let conditions = rolled.status.conditions.unwrap();
     let expected = format!(
         "found all cluster needed as specified by the scheduling policy, found 1500 cluster(s); {} clusters \
-         omitted to limit the size of the status",
-        rolled.omitted_clusters
+         listed without details, which the bindings have",
+        MANY - 2
     );
     assert_eq!(conditions[0].message, expected);
     let applied = conditions

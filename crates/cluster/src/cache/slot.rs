@@ -1,0 +1,234 @@
+//! One state of an object in a cache.
+//!
+//! A decoded object takes several KiB. In caches that grow with placements times clusters, only the objects that were
+//! used recently stay decoded. The others are [`Packed`], and are decoded again when somebody reads them.
+
+use std::any::{Any, TypeId};
+use std::collections::VecDeque;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, LazyLock, Weak};
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Resource;
+use parking_lot::Mutex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::object::{Object, trim_metadata};
+use super::packed::Packed;
+use crate::testing;
+
+/// How many objects that can be packed stay decoded, in the whole process.
+static DECODED: LazyLock<usize> = LazyLock::new(|| {
+    let given = testing::setting("WINDLASS_DECODED_OBJECTS");
+    given
+        .and_then(|number| number.parse().ok())
+        .unwrap_or(16_384)
+});
+/// Those objects, the oldest first.
+static RECENT: Mutex<VecDeque<Weak<Slot>>> = Mutex::new(VecDeque::new());
+
+/// Which objects of a kind are similar, and so are packed together.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Similar {
+    /// Those with the same namespace and name, in the caches of different clusters.
+    ByKey,
+    /// Those with the same namespace and the same value of this label.
+    ByLabel(&'static str),
+}
+
+/// Packs and unpacks the objects of a cache.
+pub(super) struct Codec {
+    similar: Similar,
+    type_: TypeId,
+    encode: fn(&dyn Object) -> Option<Vec<u8>>,
+    decode: fn(&[u8]) -> serde_json::Result<Arc<dyn Object>>,
+}
+
+impl Codec {
+    pub(super) fn new<K>(similar: Similar) -> Self
+    where
+        K: Resource + Serialize + DeserializeOwned + Send + Sync + 'static,
+    {
+        Self {
+            similar,
+            type_: TypeId::of::<K>(),
+            encode: |object| serde_json::to_vec(<dyn Any>::downcast_ref::<K>(object)?).ok(),
+            decode: |text| {
+                let mut object: K = serde_json::from_str(&String::from_utf8_lossy(text))?;
+                trim_metadata(object.meta_mut());
+                Ok(Arc::new(object))
+            },
+        }
+    }
+
+    fn pack(&self, object: &dyn Object) -> Option<Packed> {
+        let metadata = object.metadata();
+        let name = match self.similar {
+            Similar::ByKey => metadata.name.as_ref(),
+            Similar::ByLabel(key) => metadata.labels.as_ref().and_then(|all| all.get(key)),
+        };
+        let mut hasher = DefaultHasher::new();
+        (self.type_, &metadata.namespace, name).hash(&mut hasher);
+        Some(Packed::new(&(self.encode)(object)?, hasher.finish()))
+    }
+}
+
+/// What tells the states of objects apart.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct State<'a> {
+    pub(super) uid: Option<&'a str>,
+    pub(super) resource_version: Option<&'a str>,
+}
+
+impl<'a> State<'a> {
+    pub(super) fn of(metadata: &'a ObjectMeta) -> Self {
+        Self {
+            uid: metadata.uid.as_deref(),
+            resource_version: metadata.resource_version.as_deref(),
+        }
+    }
+
+    /// The resourceVersion as a number.
+    pub(super) fn version(self) -> Option<u64> {
+        self.resource_version?.parse().ok()
+    }
+}
+
+/// See the module. Everything that the store needs is available without decoding.
+pub(super) struct Slot {
+    uid: Option<Box<str>>,
+    resource_version: Option<Box<str>>,
+    /// The position of an index, and one of the object's values for it.
+    pub(super) indexed: Box<[(usize, Arc<str>)]>,
+    codec: Option<Arc<Codec>>,
+    forms: Mutex<Forms>,
+}
+
+/// At least one form exists.
+struct Forms {
+    decoded: Option<Arc<dyn Object>>,
+    packed: Option<Packed>,
+    /// Whether somebody has read the object since it was last considered for packing.
+    is_used: bool,
+}
+
+impl Slot {
+    pub(super) fn new(
+        object: Arc<dyn Object>,
+        indexed: Vec<(usize, Arc<str>)>,
+        codec: Option<Arc<Codec>>,
+    ) -> Arc<Self> {
+        let state = State::of(object.metadata());
+        let slot = Arc::new(Self {
+            uid: state.uid.map(Box::from),
+            resource_version: state.resource_version.map(Box::from),
+            indexed: indexed.into(),
+            codec,
+            forms: Mutex::new(Forms {
+                decoded: Some(object),
+                packed: None,
+                is_used: false,
+            }),
+        });
+        if slot.codec.is_some() {
+            slot.note_decoded();
+        }
+        slot
+    }
+
+    pub(super) fn state(&self) -> State<'_> {
+        State {
+            uid: self.uid.as_deref(),
+            resource_version: self.resource_version.as_deref(),
+        }
+    }
+
+    pub(super) fn object(self: &Arc<Self>) -> Arc<dyn Object> {
+        let mut forms = self.forms.lock();
+        if let Some(object) = forms.decoded.clone() {
+            forms.is_used = true;
+            return object;
+        }
+        let packed = self.codec.as_ref().zip(forms.packed.as_ref());
+        let object = packed.and_then(|(codec, packed)| (codec.decode)(&packed.text()).ok());
+        // A missing object could cause a deletion, so a bug must not look like one.
+        #[allow(clippy::expect_used, reason = "the text was encoded from this type")]
+        let object = object.expect("a packed object can be decoded");
+        forms.decoded = Some(Arc::clone(&object));
+        drop(forms);
+        self.note_decoded();
+        object
+    }
+
+    /// Makes room by packing the oldest object that is not in use.
+    fn note_decoded(self: &Arc<Self>) {
+        let mut next = Arc::downgrade(self);
+        // The limit keeps a reader from waiting if all objects are in use.
+        for attempts_left in (0..8).rev() {
+            let oldest = {
+                let mut recent = RECENT.lock();
+                recent.push_back(next);
+                (recent.len() > *DECODED)
+                    .then(|| recent.pop_front())
+                    .flatten()
+            };
+            let Some(oldest) = oldest.as_ref().and_then(Weak::upgrade) else {
+                return;
+            };
+            let mut forms = oldest.forms.lock();
+            if !std::mem::take(&mut forms.is_used) || attempts_left == 0 {
+                return oldest.pack(&mut forms);
+            }
+            next = Arc::downgrade(&oldest);
+        }
+    }
+
+    fn pack(&self, forms: &mut Forms) {
+        if let (None, Some(codec), Some(object)) = (&forms.packed, &self.codec, &forms.decoded) {
+            forms.packed = codec.pack(&**object);
+        }
+        if forms.packed.is_some() {
+            forms.decoded = None;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::core::DynamicObject;
+    use serde_json::json;
+
+    use super::super::object::typed;
+    use super::*;
+
+    #[test]
+    fn old_objects_are_packed_and_read_back_the_same() {
+        let object = |number: usize| -> DynamicObject {
+            let object = json!({"apiVersion": "v1", "kind": "ConfigMap",
+                "metadata": {"name": "a", "uid": number.to_string(), "creationTimestamp": "2026-01-01T00:00:00Z"},
+                "data": {"text": "\"ü\" <\n", "none": null, "large": u64::MAX, "part": 0.1}});
+            serde_json::from_value(object).unwrap()
+        };
+        let codec = Arc::new(Codec::new::<DynamicObject>(Similar::ByKey));
+        let slot = |number| {
+            Slot::new(
+                Arc::new(object(number)),
+                Vec::new(),
+                Some(Arc::clone(&codec)),
+            )
+        };
+        let slots: Vec<_> = (0..*DECODED + 100).map(slot).collect();
+        let decoded = slots
+            .iter()
+            .filter(|slot| slot.forms.lock().decoded.is_some());
+        assert_eq!(decoded.count(), *DECODED);
+        for (number, slot) in slots.iter().enumerate().take(100) {
+            assert_eq!(
+                *typed::<DynamicObject>(slot.object()).unwrap(),
+                object(number)
+            );
+        }
+    }
+}

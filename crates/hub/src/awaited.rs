@@ -1,0 +1,50 @@
+//! The statuses of bindings whose agents have not answered yet.
+//!
+//! Such a status would be replaced as soon as the agent answers, so it is not written. Placements see it as if it was.
+//! After a restart, delivery builds it again from the Works, and its timeout starts again.
+
+use std::sync::Arc;
+
+use dashmap::DashMap;
+use windlass_api::ObjectKey;
+use windlass_api::binding::BindingStatus;
+use windlass_api::scoped::Binding;
+
+/// By binding: its UID and its status. Clones share everything.
+#[derive(Clone, Default)]
+pub(crate) struct Awaited(Arc<DashMap<ObjectKey, (Option<String>, BindingStatus)>>);
+
+impl Awaited {
+    /// Records a status. Returns whether it is new.
+    pub(crate) fn set(&self, binding: &Binding, status: &BindingStatus) -> bool {
+        let new = (binding.metadata.uid.clone(), status.clone());
+        self.0.insert(ObjectKey::of(binding), new.clone()) != Some(new)
+    }
+
+    /// The stored status counts again. Returns whether it did not before.
+    pub(crate) fn forget(&self, binding: &ObjectKey) -> bool {
+        self.0.remove(binding).is_some()
+    }
+
+    /// The binding with its unwritten status; none if it has none.
+    pub(crate) fn of(&self, binding: &Binding) -> Option<Binding> {
+        let known = self.0.get(&ObjectKey::of(binding))?;
+        let (uid, status) = known.value();
+        (*uid == binding.metadata.uid).then(|| Binding {
+            status: Some(status.clone()),
+            ..binding.clone()
+        })
+    }
+
+    /// Gives these bindings their unwritten statuses.
+    pub(crate) fn complete(&self, bindings: &mut [Arc<Binding>]) {
+        if self.0.is_empty() {
+            return;
+        }
+        for binding in bindings {
+            if let Some(awaited) = self.of(binding) {
+                *binding = Arc::new(awaited);
+            }
+        }
+    }
+}

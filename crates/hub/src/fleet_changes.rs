@@ -1,0 +1,45 @@
+//! Counts the changes of member clusters that can affect a selection, so that a placement can tell whether it must
+//! look at the whole fleet again.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use windlass_plan::cluster_change::ClusterChange;
+
+/// Clones share the counts.
+#[derive(Clone, Default)]
+pub(crate) struct FleetChanges(Arc<Mutex<Counts>>);
+
+/// The numbers of changes so far, by whom they affect.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Counts {
+    to_all: u64,
+    to_properties: u64,
+    to_namespaced: u64,
+}
+
+impl FleetChanges {
+    /// Call this after the change is visible, and before placements are enqueued.
+    pub(crate) fn note(&self, change: ClusterChange) {
+        let mut counts = self.0.lock();
+        counts.to_all += u64::from(change.to_all);
+        counts.to_properties += u64::from(change.to_properties);
+        counts.to_namespaced += u64::from(change.to_namespaced);
+    }
+
+    /// Call this before the clusters are read.
+    pub(crate) fn counts(&self) -> Counts {
+        *self.0.lock()
+    }
+}
+
+impl Counts {
+    /// What has changed since the earlier counts.
+    pub(crate) const fn since(self, earlier: Self) -> ClusterChange {
+        ClusterChange {
+            to_all: self.to_all != earlier.to_all,
+            to_properties: self.to_properties != earlier.to_properties,
+            to_namespaced: self.to_namespaced != earlier.to_namespaced,
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Which member clusters a reconcile reads: the whole fleet, or only those that have bindings.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_plan::placement::other_clusters::OtherClusters;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::{PlacementPlan, ineligible};
+
+use super::actor::Actor;
+use crate::fleet_changes::Counts;
+
+/// The clusters in a picture.
+pub(super) enum Clusters {
+    /// All of them, after these changes.
+    Fleet(Counts),
+    /// Those with bindings.
+    Bound(Arc<OtherClusters>),
+}
+
+impl Clusters {
+    pub(super) fn others(&self) -> Option<&OtherClusters> {
+        match self {
+            Self::Fleet(_) => None,
+            Self::Bound(others) => Some(others),
+        }
+    }
+}
+
+impl Actor {
+    /// Adds the clusters to a picture that has its bindings, runs and evictions.
+    pub(super) fn read_clusters(&self, picture: &mut Picture) -> Clusters {
+        let (key, cache) = (picture.key(), &self.world.clusters);
+        let counts = self.world.queues.fleet_changes.counts();
+        let known = self.memory.get(&key).and_then(|known| known.others.clone());
+        let is_namespaced = !key.namespace.is_empty();
+        if let Some((then, others)) = known
+            && !counts.since(then).to(picture.policy(), is_namespaced)
+            && let Some(needed) = others.needed(picture)
+        {
+            let get = |name: &str| cache.get(&ObjectKey::cluster(name));
+            picture.clusters = needed.into_iter().filter_map(get).collect();
+            return Clusters::Bound(others);
+        }
+        picture.clusters = cache.list();
+        Clusters::Fleet(counts)
+    }
+
+    /// Returns the clusters that the placement may select later. Remembers what a plan for the whole fleet has found.
+    pub(super) fn note_clusters(
+        &self,
+        picture: &Picture,
+        clusters: &Clusters,
+        plan: &PlacementPlan,
+    ) -> BTreeSet<String> {
+        let mut later = ineligible(picture);
+        match clusters {
+            Clusters::Bound(others) => later.extend(others.ineligible().iter().cloned()),
+            Clusters::Fleet(counts) => {
+                let others = OtherClusters::of(picture, plan, &later);
+                let mut memory = self.memory.entry(picture.key()).or_default();
+                memory.others = others.map(|others| (*counts, Arc::new(others)));
+            }
+        }
+        later
+    }
+}

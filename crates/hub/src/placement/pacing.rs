@@ -1,0 +1,109 @@
+//! Spaces the writes of a placement's status (docs/design.md#size-of-a-status). Pure: time is a parameter.
+//!
+//! A large status costs the API server as much as hundreds of bindings. While the clusters' reports stream in, it would
+//! be outdated at once, and only delay them.
+
+use std::time::Duration;
+
+use windlass_cluster::clock::Instant;
+use windlass_plan::placement::status::pause_after;
+
+/// While reports stream in, the pause is this multiple of the time that the last write took.
+const SLOWER: u32 = 10;
+/// The longest such pause.
+const LONGEST: Duration = Duration::from_secs(30);
+/// The stream has ended after half the time of a write without a report, but within these limits.
+const QUIET: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(3));
+/// After a stream of this many reports, the status with the result does not wait.
+const MANY: usize = 64;
+
+/// The last write, and the reports since.
+#[derive(Clone, Copy)]
+pub(super) struct Pacing {
+    written: Instant,
+    size: usize,
+    took: Duration,
+    unreported: usize,
+    /// The highest number of unreported clusters since the write.
+    most_unreported: usize,
+    progressed: Instant,
+}
+
+impl Pacing {
+    /// A status of that size was written.
+    pub(super) const fn after_write(size: usize, took: Duration, now: Instant) -> Self {
+        Self {
+            written: now,
+            size,
+            took,
+            unreported: 0,
+            most_unreported: 0,
+            progressed: now,
+        }
+    }
+
+    /// Records how many clusters are about to report; 0 if the written status does not say that some are.
+    pub(super) fn expect(&mut self, unreported: usize, now: Instant) {
+        self.most_unreported = self.most_unreported.max(unreported);
+        if std::mem::replace(&mut self.unreported, unreported) != unreported {
+            self.progressed = now;
+        }
+    }
+
+    /// How long the next status must wait.
+    pub(super) fn wait(&self, now: Instant) -> Option<Duration> {
+        if self.unreported == 0 && self.most_unreported >= MANY {
+            return None;
+        }
+        let mut from = self.written + pause_after(self.size);
+        if self.unreported > 0 {
+            let quiet = self.progressed + (self.took / 2).clamp(QUIET.0, QUIET.1);
+            from = from.max(quiet.min(self.written + (self.took * SLOWER).min(LONGEST)));
+        }
+        Some(from.saturating_duration_since(now)).filter(|wait| !wait.is_zero())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_cluster::clock;
+
+    use super::*;
+
+    /// When the second status is written if a cluster reports every 10 ms, all times in milliseconds.
+    fn second_write(took: u64, clusters: usize, hanging: usize) -> u64 {
+        let (start, millis) = (clock::monotonic(), Duration::from_millis);
+        let mut pacing = Pacing::after_write(0, millis(took), start);
+        let is_due = |moment: &u64| {
+            let left = clusters.saturating_sub(*moment as usize / 10);
+            pacing.expect(left + hanging, start + millis(*moment));
+            pacing.wait(start + millis(*moment)).is_none()
+        };
+        (0..).find(is_due).unwrap()
+    }
+
+    #[test]
+    fn the_result_of_many_reports_does_not_wait_for_the_size_of_the_last_status() {
+        let now = clock::monotonic();
+        for (reports, wait) in [(1, Some(Duration::from_secs(4))), (MANY, None)] {
+            let mut pacing = Pacing::after_write(1 << 20, Duration::ZERO, now);
+            pacing.expect(reports, now);
+            pacing.expect(0, now);
+            assert_eq!(pacing.wait(now), wait, "{reports}");
+        }
+    }
+
+    #[test]
+    fn a_status_waits_only_while_reports_stream_in() {
+        for (about, took, clusters, hanging, expected) in [
+            ("nobody is about to report", 400, 0, 0, 0),
+            ("the last report", 400, 100, 0, 1_000),
+            ("some clusters hang", 400, 100, 10, 1_200),
+            ("a long rollout", 400, 1_000, 0, 4_000),
+            ("a quick API server", 5, 1_000, 0, 50),
+            ("a slow API server", 8_000, 5_000, 0, 30_000),
+        ] {
+            assert_eq!(second_write(took, clusters, hanging), expected, "{about}");
+        }
+    }
+}
