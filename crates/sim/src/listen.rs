@@ -10,6 +10,9 @@ use axum::response::Response;
 use axum::serve::Listener;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hyper::server::conn::http2;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::service::TowerToHyperService;
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
@@ -25,6 +28,8 @@ use crate::server::Server;
 
 /// Largest body of a request.
 const BODY_LIMIT: usize = 8 << 20;
+/// The name of HTTP/2 in a TLS handshake.
+const HTTP2: &str = "h2";
 
 /// A certificate for 127.0.0.1 that servers of one process share.
 #[derive(Clone)]
@@ -55,6 +60,13 @@ impl Certificate {
             authority: cert.pem(),
             key: pem,
         })
+    }
+
+    /// The same, for servers that offer HTTP/2. A client then needs one connection, not one per watch.
+    #[must_use]
+    pub fn with_http2(mut self) -> Self {
+        Arc::make_mut(&mut self.config).alpn_protocols = vec![HTTP2.into(), "http/1.1".into()];
+        self
     }
 
     /// Writes it into a folder, as `serving.crt` and `serving.key`, with its authority as `ca.crt`, for other servers of a
@@ -101,13 +113,13 @@ impl Server {
         let address = listener.local_addr()?;
         let acceptor = TlsAcceptor::from(Arc::clone(&certificate.config));
         let (sender, done) = mpsc::channel(64);
-        drop(clock::spawn(
-            "simulated server",
-            accept(listener, acceptor, sender),
-        ));
         let server = self.clone();
         let app = Router::new()
             .fallback(move |request: axum::extract::Request| answer(server.clone(), request));
+        drop(clock::spawn(
+            "simulated server",
+            accept(listener, acceptor, app.clone(), sender),
+        ));
         let serving = axum::serve(Handshakes { done, address }, app);
         drop(clock::spawn("simulated server", async move {
             drop(serving.await);
@@ -122,6 +134,7 @@ impl Server {
 async fn accept(
     listener: TcpListener,
     acceptor: TlsAcceptor,
+    app: Router,
     done: mpsc::Sender<(TlsStream<TcpStream>, SocketAddr)>,
 ) {
     loop {
@@ -130,9 +143,17 @@ async fn accept(
             clock::sleep(std::time::Duration::from_millis(50)).await;
             continue;
         };
-        let (acceptor, done) = (acceptor.clone(), done.clone());
+        drop(stream.set_nodelay(true));
+        let (acceptor, app, done) = (acceptor.clone(), app.clone(), done.clone());
         drop(clock::spawn("simulated server", async move {
-            if let Ok(stream) = acceptor.accept(stream).await {
+            let Ok(stream) = acceptor.accept(stream).await else {
+                return;
+            };
+            if stream.get_ref().1.alpn_protocol() == Some(HTTP2.as_bytes()) {
+                let (stream, app) = (TokioIo::new(stream), TowerToHyperService::new(app));
+                let http2 = http2::Builder::new(TokioExecutor::new());
+                drop(http2.serve_connection(stream, app).await);
+            } else {
                 drop(done.send((stream, from)).await);
             }
         }));
@@ -148,6 +169,10 @@ async fn answer(server: Server, request: axum::extract::Request) -> Response {
     };
     if is_anonymous {
         return status(401);
+    }
+    let delay = *server.shared.delay.lock();
+    if !delay.is_zero() {
+        clock::sleep(delay).await;
     }
     server.shared.thawed().await;
     server

@@ -145,6 +145,7 @@ impl Server {
             state: Mutex::new(state),
             wake: Arc::default(),
             frozen: Flag::default(),
+            delay: Mutex::default(),
             admin,
         });
         drop(clock::spawn(
@@ -241,6 +242,11 @@ impl Server {
     /// Whether the server hangs: it takes requests, and answers none until it goes on.
     pub fn set_frozen(&self, is_frozen: bool) {
         self.shared.frozen.set(is_frozen);
+    }
+
+    /// Delays each request that arrives over the network, as a long way would.
+    pub fn set_delay(&self, delay: std::time::Duration) {
+        *self.shared.delay.lock() = delay;
     }
 
     /// How the workloads of the cluster behave from now on.

@@ -1,6 +1,7 @@
 //! The state that all clones of a server share.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -13,6 +14,8 @@ pub(crate) struct Shared {
     pub(crate) wake: Arc<Notify>,
     /// Whether the server hangs.
     pub(crate) frozen: Flag,
+    /// How long a request over the network waits before it is processed.
+    pub(crate) delay: Mutex<Duration>,
     /// The administrator's token.
     pub(crate) admin: String,
 }

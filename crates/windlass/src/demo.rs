@@ -1,5 +1,6 @@
 //! `windlass demo`: a hub and simulated clusters in one process, an app placed on them, and changes that roll through.
 
+pub mod fleet;
 mod scene;
 mod step;
 
@@ -16,6 +17,7 @@ use windlass_api::text;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{Writer, clock};
+use windlass_sim::Certificate;
 
 use self::scene::Scene;
 use self::step::Steps;
@@ -90,7 +92,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             args.clusters
         ));
         allow_many_connections();
-        let scene = Scene::start(&folder.path, args.clusters).await?;
+        let scene = Scene::start(&folder.path, args.clusters, Certificate::new()?).await?;
         let options = hub_options(&scene.kubeconfig("hub"))?;
         let filter = options.filter.clone();
         let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
@@ -139,7 +141,8 @@ fn allow_many_connections() {
 async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
     let steps = Steps::watch(client, scene.members().count());
-    tokio::try_join!(biased; join_all(scene), steps.joined("Join the clusters"))?;
+    let labels = |position| scene::labels(position, scene.members().count());
+    tokio::try_join!(biased; join_all(scene, labels), steps.joined("Join the clusters"))?;
 
     scene::place(&writer, "example/web:1").await?;
     steps.ready("Place an app on all of them", 0).await?;
@@ -200,11 +203,11 @@ fn hub_options(kubeconfig: &Path) -> Result<windlass_hub::HubOptions, Failure> {
     hub::options(Hub::try_parse_from(flags)?.args)
 }
 
-async fn join_all(scene: &Scene) -> Result<(), Failure> {
+/// Joins the members, with the labels for their positions.
+async fn join_all(scene: &Scene, labels: impl Fn(usize) -> [String; 2]) -> Result<(), Failure> {
     let hub = scene.kubeconfig("hub");
-    let clusters = scene.members().count();
     let join = |(position, name): (usize, &String)| {
-        let [region, stage] = scene::labels(position, clusters);
+        let [first, second] = labels(position);
         let (hub, member) = (hub.clone(), scene.kubeconfig(name));
         let name = name.clone();
         async move {
@@ -214,9 +217,9 @@ async fn join_all(scene: &Scene) -> Result<(), Failure> {
                 &name,
                 "--quiet",
                 "--label",
-                &region,
+                &first,
                 "--label",
-                &stage,
+                &second,
                 "--hub-kubeconfig",
                 &hub,
                 "--member-kubeconfig",

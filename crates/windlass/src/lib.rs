@@ -99,6 +99,9 @@ enum Command {
     Rollback(rollback::Args),
     /// Watch and control staged update runs.
     Run(run::Args),
+    /// Serve simulated API servers for benchmarks.
+    #[command(hide = true)]
+    SimulateFleet(demo::fleet::Args),
     /// Show the status of placements, Addons or objects of other kinds: what they wait for and when that times out.
     Status(status::Args),
     /// Allow placements on a cluster again, after a drain.
@@ -139,6 +142,7 @@ impl Command {
             Self::Recover(args) => recover::run(args).await,
             Self::Rollback(args) => rollback::run(args).await,
             Self::Run(args) => run::run(args).await,
+            Self::SimulateFleet(args) => demo::fleet::run(args).await,
             Self::Status(args) => status::run(args).await,
             Self::Uncordon(args) => uncordon::run(args).await,
             Self::Wait(args) => wait::run(args).await,

@@ -27,8 +27,11 @@ pub struct Scene {
 
 impl Scene {
     /// Starts a hub's API server and those of its members, and writes their kubeconfigs.
-    pub async fn start(folder: &Path, clusters: u16) -> Result<Self, Failure> {
-        let certificate = Certificate::new()?;
+    pub async fn start(
+        folder: &Path,
+        clusters: u16,
+        certificate: Certificate,
+    ) -> Result<Self, Failure> {
         let hub = Server::new();
         // What is placed is kept there, and runs nowhere.
         hub.set_workloads(Workloads {
@@ -84,6 +87,11 @@ impl Scene {
     /// Names of the members.
     pub fn members(&self) -> impl Iterator<Item = &String> {
         self.members.iter().map(|(name, _)| name)
+    }
+
+    /// The API servers of the members.
+    pub fn servers(&self) -> impl Iterator<Item = &Server> {
+        self.members.iter().map(|(_, server)| server)
     }
 
     /// Makes a fifth of the members fail to pull an image: as many as may be unavailable. Returns their number.
