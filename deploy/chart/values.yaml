@@ -14,6 +14,7 @@ imagePullSecrets: []
 replicas: 2
 # The Deployment's strategy. With hostNetwork, the default replaces Pods without adding one.
 strategy: {}
+# The request is for about 100 clusters. For larger fleets, see docs/performance.md.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
   limits: {memory: 2Gi}
