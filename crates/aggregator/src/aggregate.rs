@@ -483,3 +483,9 @@ impl Aggregate {
         self.status.placement_statuses = (!fitted.entries.is_empty()).then_some(fitted.entries);
     }
 }
+
+/// How many selected clusters have no entry in a written status.
+#[must_use]
+pub fn omitted_clusters(status: &PlacementStatus) -> usize {
+    windlass_status::omissions::omitted_clusters(status)
+}

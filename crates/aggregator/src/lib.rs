@@ -28,10 +28,9 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate, aggregate_with};
+pub use aggregate::{Aggregate, Counts, aggregate, aggregate_with, omitted_clusters};
 pub use cluster::is_change_pending;
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,
     SnapshotView, StatusForm, bindings_by_cluster, unfilled_slots,
 };
-pub use windlass_status::omissions::omitted_clusters;
