@@ -72,7 +72,7 @@ func main() {
 	flag.StringVar(&o.Label, "label", "", "name of this run in the report")
 	flag.StringVar(&o.Out, "out", "", "file for the JSON report")
 	flag.StringVar(&o.Dir, "dir", "", "folder for logs and data (default: a new temporary one)")
-	flag.BoolVar(&o.Keep, "keep", false, "keep that folder")
+	flag.BoolVar(&o.Keep, "keep", false, "keep the temporary folder")
 	cmp := flag.Bool("compare", false, "print the medians of the JSON reports given as arguments side by side, and end")
 	flag.Parse()
 	if *cmp {
@@ -99,6 +99,7 @@ func run(o *Options) (err error) {
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
+	isTemporary := o.Dir == "" && !o.Keep
 	if o.Dir == "" {
 		if o.Dir, err = os.MkdirTemp("", "fleetbench-"); err != nil {
 			return err
@@ -113,7 +114,7 @@ func run(o *Options) (err error) {
 			err = fmt.Errorf("%v", p)
 		}
 		err = errors.Join(err, b.report())
-		if !o.Keep && err == nil {
+		if isTemporary && err == nil {
 			os.RemoveAll(o.Dir)
 		}
 	}()
