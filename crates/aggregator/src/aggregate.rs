@@ -16,6 +16,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_status::omissions::{available_note, omitted_note};
+use windlass_status::transitions::failing_entry;
 use windlass_status::{NewCondition, conditions};
 
 use crate::budget::{self, Class, Ranked};
@@ -429,7 +430,11 @@ impl Aggregate {
         let rolling = view.strategy == RolloutStrategyType::RollingUpdate;
         let class = if cluster.has(Status::False) {
             self.clusters.failing += 1;
-            Class::Failing
+            // During a large rollout, most False conditions only say that something is in progress.
+            match failing_entry(&cluster.entry) {
+                Some(_) => Class::Failing,
+                None => Class::Changing,
+            }
         } else if cluster.has(Status::Unknown) || rolling && cluster.target != Target::Current {
             self.clusters.changing += 1;
             Class::Changing
@@ -438,15 +443,12 @@ impl Aggregate {
             Class::Settled
         };
         let entry = cluster.entry;
-        let lists_objects = entry.drifted_placements.is_some()
-            || entry.diffed_placements.is_some()
-            || entry.leftover_placements.is_some();
         let list = entry.conditions.as_deref().unwrap_or_default();
         let class = if conditions::is_true(list, WORKLOAD_FAILING) {
             Class::Failing
         } else if reachable::mark_of(&entry).is_some() {
             class.min(Class::Changing)
-        } else if lists_objects {
+        } else if short::Listed::of(&entry).is_some() {
             class.min(Class::Differing)
         } else {
             class

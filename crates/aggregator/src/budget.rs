@@ -23,9 +23,9 @@ use crate::{reachable, short};
 pub enum Class {
     /// A slot without a cluster. There are few, and each is a failure.
     Unfilled,
-    /// A condition is False, or a workload can't run.
+    /// A stage has failed, or a workload can't run.
     Failing,
-    /// A condition is Unknown, or the cluster is unreachable or waits for its turn.
+    /// A stage is in progress, or the cluster is unreachable or waits for its turn.
     Changing,
     /// Every condition is True, but objects have drifted, differ or are left over.
     Differing,
@@ -87,14 +87,19 @@ fn size(entry: &Entry) -> usize {
     1 + stored_size(entry)
 }
 
-/// The bytes that the selected resources may take of `room`: half of what the clusters don't need, and always some.
+/// The bytes that the selected resources may take of `room`: what the minimal entries and the details of some
+/// failures leave, but at most half, and always some.
 pub fn for_resources(entries: &[Ranked], room: usize) -> usize {
     let full: usize = entries.iter().map(|ranked| ranked.full).sum();
     if full <= room / 2 {
         return room / 2;
     }
     let least: usize = entries.iter().map(|one| one.size(Form::Minimal)).sum();
-    room.saturating_sub(least).clamp(room / 32, room / 2)
+    let failing = entries.iter().filter(|one| one.class == Class::Failing);
+    let details = failing.map(|one| one.full).sum::<usize>().min(room / 8);
+    let name = r#","selectedResources":[]"#.len();
+    room.saturating_sub(least + details + name)
+        .clamp(room / 32, room / 2)
 }
 
 /// Fits the entries into `room` bytes. A form that is too large for the remaining space is skipped, but later, smaller
@@ -147,7 +152,11 @@ fn choose(entries: &[Ranked], room: usize) -> Vec<Option<Form>> {
     let more = of(Class::Changing).map(|at| entries[at].full.saturating_sub(space.size_of(at)));
     match more.sum::<usize>() <= space.room {
         true => space.widen(of(Class::Changing), Form::Full),
-        false => space.widen(of(Class::Changing), Form::Brief),
+        false => {
+            // Only the minimal form says that objects differ without listing them.
+            let lists_nothing = |at: &usize| short::Listed::of(&entries[*at].entry).is_none();
+            space.widen(of(Class::Changing).filter(lists_nothing), Form::Brief);
+        }
     }
     space.add(&order[first.len()..]);
     let forms = space.taken.into_iter();

@@ -30,6 +30,7 @@ mod words;
 
 pub use aggregate::{Aggregate, Counts, aggregate, aggregate_with, omitted_clusters};
 pub use cluster::is_change_pending;
+pub use short::unlisted_objects;
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,
     SnapshotView, StatusForm, bindings_by_cluster, unfilled_slots,

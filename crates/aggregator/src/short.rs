@@ -8,6 +8,59 @@ use windlass_status::conditions::status;
 use crate::cluster::{CHANGE_PENDING, is_change_pending};
 use crate::reachable;
 
+/// The objects that a full entry lists.
+#[derive(Clone, Copy)]
+pub enum Listed {
+    Diffed,
+    Drifted,
+    Leftovers,
+}
+
+impl Listed {
+    /// The first list that an entry has.
+    pub fn of(entry: &Entry) -> Option<Self> {
+        let lists = [
+            (Self::Diffed, entry.diffed_placements.is_some()),
+            (Self::Drifted, entry.drifted_placements.is_some()),
+            (Self::Leftovers, entry.leftover_placements.is_some()),
+        ];
+        lists
+            .into_iter()
+            .find_map(|(list, has)| has.then_some(list))
+    }
+
+    const fn word(self) -> &'static str {
+        match self {
+            Self::Diffed => "Differs",
+            Self::Drifted => "Drifted",
+            Self::Leftovers => "Leftovers",
+        }
+    }
+}
+
+/// Says which objects a short entry would list if it had the space. None if there are none, or the entry is not short.
+#[must_use]
+pub fn unlisted_objects(entry: &Entry) -> Option<&'static str> {
+    let [only] = entry.conditions.as_deref()? else {
+        return None;
+    };
+    let texts = [
+        (Listed::Diffed, "objects differ; the binding lists them"),
+        (
+            Listed::Drifted,
+            "objects have drifted; the binding lists them",
+        ),
+        (
+            Listed::Leftovers,
+            "objects are not deleted yet; the binding lists them",
+        ),
+    ];
+    let found = texts
+        .into_iter()
+        .find(|(list, _)| list.word() == only.message);
+    found.map(|(_, text)| text)
+}
+
 /// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
 pub fn drop_repeats(entry: &mut Entry) {
     let is_pending = is_change_pending(entry);
@@ -37,7 +90,7 @@ pub fn brief(entry: &Entry) -> Entry {
 }
 
 /// The name, the index and one condition without its message: Reachable if that is False, and else the last one.
-/// There is no room for the condition ChangePending, so its type becomes the message.
+/// There is no room for the condition ChangePending or for lists of objects, so one word in the message stands for them.
 pub fn minimal(entry: &Entry) -> Entry {
     let last = entry.conditions.iter().flatten().next_back();
     let kept = reachable::mark_of(entry).or(last).map(|kept| Condition {
@@ -46,7 +99,7 @@ pub fn minimal(entry: &Entry) -> Entry {
         reason: kept.reason.clone(),
         message: match is_change_pending(entry) {
             true => CHANGE_PENDING.to_owned(),
-            false => String::new(),
+            false => Listed::of(entry).map_or("", Listed::word).to_owned(),
         },
         observed_generation: kept.observed_generation,
         last_transition_time: kept.last_transition_time.clone(),

@@ -28,15 +28,25 @@ fn notes(status: &PlacementStatus) -> impl Iterator<Item = &str> {
 /// How many selected clusters have no entry in a written status.
 #[must_use]
 pub fn omitted_clusters(status: &PlacementStatus) -> usize {
+    omitted(status, "cluster")
+}
+
+/// How many selected resources are not in the list of a written status.
+#[must_use]
+pub fn omitted_resources(status: &PlacementStatus) -> usize {
+    omitted(status, "resource")
+}
+
+fn omitted(status: &PlacementStatus, singular: &str) -> usize {
     let count = |note: &str| {
         let (number, noun) = note.strip_suffix(OMITTED)?.split_once(' ')?;
         // Earlier releases wrote the plural in another way.
-        noun.starts_with("cluster").then(|| number.parse().ok())?
+        noun.starts_with(singular).then(|| number.parse().ok())?
     };
     notes(status).find_map(count).unwrap_or(0)
 }
 
-/// How many of them are available and reachable. None if the status does not say it: the placement is complete, or an
+/// How many of the omitted clusters are available and reachable. None if the status does not say it: the placement is complete, or an
 /// earlier release wrote the status.
 #[must_use]
 pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {

@@ -367,7 +367,9 @@ fn has_failed(stage: Stage, condition: &Condition, objects: &[FailedResourcePlac
     }
 }
 
-fn failing_entry(entry: &PerClusterPlacementStatus) -> Option<(Stage, &Condition)> {
+/// As [`failing`], for the entry of a cluster.
+#[must_use]
+pub fn failing_entry(entry: &PerClusterPlacementStatus) -> Option<(Stage, &Condition)> {
     failing(
         entry.conditions.as_deref().unwrap_or_default(),
         entry.failed_placements.as_deref().unwrap_or_default(),

@@ -69,7 +69,8 @@ pub(crate) fn tests() -> Vec<Group> {
         what_is_left_out_is_listed_with_its_reason after [what_an_author_wrote_arrives],
         a_change_of_what_an_author_wrote_arrives after [what_an_author_wrote_arrives],
     };
-    vec![list.build()]
+    let alone = scenarios! { an_account_stays_selected_although_the_status_omits_it, };
+    vec![list.build(), alone.build()]
 }
 
 fn set_up() -> Fleet {
@@ -147,4 +148,27 @@ fn a_change_of_what_an_author_wrote_arrives(fleet: &Fleet) {
     fleet.apply("hub", &changed);
     arrives(fleet, "service plain", "{.spec.ports[0].nodePort}", "30063");
     arrives(fleet, "serviceaccount default", PULL_SECRETS, "");
+}
+
+/// In a large fleet, the status has no space for all selected resources.
+fn an_account_stays_selected_although_the_status_omits_it() {
+    let mut fleet = fleets::joined("authored-omitted", &["member-1"]);
+    fleet.apply("hub", APP);
+    let has_account = |fleet: &Fleet| {
+        let kinds = fleet.get("hub", "crp shop", "{.status.selectedResources[*].kind}");
+        kinds.contains("ServiceAccount")
+    };
+    eventually("the account is selected", || has_account(&fleet));
+    fleet.kill_hub();
+    let cut = r#"[{"op": "remove", "path": "/status/selectedResources"}, {"op": "replace",
+        "path": "/status/conditions/0/message", "value": "9 resources omitted to limit the size of the status"}]"#;
+    let patch = "patch crp shop --subresource status --type json --patch-file /dev/stdin";
+    fleet.try_kubectl("hub", patch, Some(cut)).unwrap();
+    let changed = APP.replace(", imagePullSecrets: [{name: registry}]", "");
+    fleet.apply("hub", &changed);
+    fleet.start_hub();
+    eventually("the status has the new version", || {
+        fleet.get("hub", "crp shop", "{.status.observedResourceIndex}") == "1"
+    });
+    assert!(has_account(&fleet));
 }

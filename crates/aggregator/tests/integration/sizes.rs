@@ -1,10 +1,10 @@
 //! The status of a placement on a large fleet.
 
-use windlass_aggregator::{Aggregate, Budget, is_change_pending};
+use windlass_aggregator::{Aggregate, Budget, is_change_pending, unlisted_objects};
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
-use windlass_status::omissions::{omitted_available, selected_clusters};
+use windlass_status::omissions::{omitted_available, omitted_resources, selected_clusters};
 use windlass_status::transitions::of_placement;
 
 use crate::common::World;
@@ -114,4 +114,39 @@ fn omitted_clusters_are_counted() {
         omitted_available(&failing.status),
         Some(failing.omitted_clusters)
     );
+}
+
+#[test]
+fn a_short_entry_says_that_objects_differ_or_have_drifted() {
+    let (compared, drifted) = ("snap=1 RS=T OV=T WS=T DR=T", format!("{AVAILABLE} drifted"));
+    let differing = format!("{compared} diffed");
+    let comparing = || World::rolling("1").report_diff();
+    for (world, state, expected) in [
+        (comparing(), compared, None),
+        (comparing(), &differing, Some("objects differ")),
+        (World::rolling("1"), AVAILABLE, None),
+        (World::rolling("1"), &drifted, Some("objects have drifted")),
+    ] {
+        let result = run(world, 4_000, 12, [state; 2]);
+        assert_eq!(entries(&result).len(), 4_000, "{state}");
+        let text = unlisted_objects(&entries(&result)[3_999]);
+        assert_eq!(text.and_then(|text| text.split(';').next()), expected);
+    }
+}
+
+#[test]
+fn a_failure_keeps_its_details_while_all_others_are_starting() {
+    let starting = "snap=1 RS=T OV=T WS=T AP=T AV=F";
+    let result = run(World::rolling("1"), 4_000, 12, [starting, FAILED]);
+    assert!(entries(&result)[3_999].failed_placements.is_some());
+}
+
+#[test]
+fn a_failure_keeps_its_details_next_to_many_resources() {
+    let mut world = World::rolling("1");
+    world.more_resources = 5_000;
+    let result = run(world, 4_000, 12, [AVAILABLE, FAILED]);
+    assert!(entries(&result)[3_999].failed_placements.is_some());
+    assert!(result.omitted_resources > 0);
+    assert_eq!(omitted_resources(&result.status), result.omitted_resources);
 }

@@ -8,6 +8,7 @@ use windlass_aggregator::omitted_clusters;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State, is_summary};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_aggregator::unlisted_objects;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
@@ -217,6 +218,7 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     let message = shown
         .filter(shows_message)
         .map(|shown| line(&shown.message));
+    let message = unlisted_objects(entry).map(str::to_owned).or(message);
     let leftovers = entry.leftover_placements.as_deref().unwrap_or_default();
     let left = leftovers.first().map(|first| match leftovers.len() - 1 {
         0 => format!("not deleted yet: {}", line(&first.message)),

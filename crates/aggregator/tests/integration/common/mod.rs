@@ -67,6 +67,8 @@ pub struct World {
     pub latest: Option<String>,
     pub form: StatusForm,
     pub budget: Budget,
+    /// How many objects each snapshot has besides its first one.
+    pub more_resources: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -93,6 +95,7 @@ impl World {
             latest: Some(latest.to_owned()),
             form: StatusForm::default(),
             budget: Budget::default(),
+            more_resources: 0,
         };
         world.scheduled("True", 1)
     }
@@ -184,7 +187,14 @@ impl World {
         let views = self.bindings.iter().map(Bound::view);
         let bindings = bindings_by_cluster(views);
         let resources: BTreeMap<String, Vec<ResourceIdentifier>> = ["-1", "0", "1", "2", "3", "4"]
-            .map(|index| (snapshot_name(index), vec![identifier(&format!("r{index}"))]))
+            .map(|index| {
+                let more = (0..self.more_resources).map(|number| format!("more-{number}"));
+                let names = [format!("r{index}")].into_iter().chain(more);
+                (
+                    snapshot_name(index),
+                    names.map(|name| identifier(&name)).collect(),
+                )
+            })
             .into();
         let lookup = |name: &str| resources.get(name).map(Vec::as_slice);
         let latest = self

@@ -15,6 +15,7 @@ pub use windlass_plan::overrides::kind::Kind;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::overrides::version::Version;
 use windlass_render::{Cluster, ObjectId, Placed};
+use windlass_status::omissions::{omitted_clusters, omitted_resources};
 
 use super::Overrides;
 
@@ -57,8 +58,8 @@ pub fn placed<'a>(placement: &'a Placement, key: &'a ObjectKey, labels: &'a Labe
     }
 }
 
-/// None if the status is not about the current spec, or if there are envelopes, because the status does not show
-/// their content.
+/// None if the status is not about the current spec or leaves something out, or if there are envelopes, because the
+/// status does not show their content.
 fn objects<'a>(placement: &Placement, status: &'a PlacementStatus) -> Option<Vec<ObjectId<'a>>> {
     let mut conditions = status.conditions.iter().flatten();
     let is_decided = conditions.any(|condition| {
@@ -71,7 +72,8 @@ fn objects<'a>(placement: &Placement, status: &'a PlacementStatus) -> Option<Vec
     };
     // Under External, the status lists nothing while the clusters have different versions.
     let is_listed = status.observed_resource_index.is_some() || !selected.is_empty();
-    (is_decided && is_listed && !selected.iter().any(is_envelope))
+    let is_whole = omitted_resources(status) == 0 && omitted_clusters(status) == 0;
+    (is_decided && is_listed && is_whole && !selected.iter().any(is_envelope))
         .then(|| selected.iter().map(id_of).collect())
 }
 

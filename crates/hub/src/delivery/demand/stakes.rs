@@ -18,6 +18,7 @@ use windlass_plan::placement::status::selected_before;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
+use windlass_status::omissions::omitted_resources;
 
 use super::{FleetDemand, Occasion, is_same};
 use crate::caches::addons::name_of;
@@ -42,7 +43,7 @@ impl FleetDemand {
         let has_charts = world
             .placements
             .get(&self.placement)
-            .is_some_and(|own| has_envelopes(&own));
+            .is_some_and(|own| may_have_envelopes(&own));
         for placement in world.placements.list() {
             if !self.may_want(&placement, ids, has_charts) {
                 continue;
@@ -78,7 +79,7 @@ impl FleetDemand {
         let reaches = || ids.iter().any(|id| reach(placement, id) != Reach::No);
         // The chart of an Addon in a selected Namespace may contain objects of any namespace.
         let may_have_charts =
-            || has_charts && (placement.status.is_none() || has_envelopes(placement));
+            || has_charts && (placement.status.is_none() || may_have_envelopes(placement));
         let apply = placement
             .spec
             .strategy
@@ -235,9 +236,14 @@ impl FleetDemand {
     }
 }
 
-fn has_envelopes(placement: &Placement) -> bool {
+/// Also true if the status lists only some resources.
+fn may_have_envelopes(placement: &Placement) -> bool {
     let mut selected = selected_before(placement).iter();
     selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))
+        || placement
+            .status
+            .as_ref()
+            .is_some_and(|status| omitted_resources(status) > 0)
 }
 
 fn add_to_all(all: &mut [Assessment], want: &Want) {

@@ -1,7 +1,7 @@
 //! One placement, and its tabs.
 
 use maud::{Markup, html};
-use windlass_aggregator::is_change_pending;
+use windlass_aggregator::{is_change_pending, unlisted_objects};
 use windlass_api::conditions::Stage;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
@@ -124,6 +124,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
     html! {
         @if let Some(message) = on.silence.or(open) { div { (brief(message)) } }
         @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
+        @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
             @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }
