@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use kube::api::Api;
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::BindingReason;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
@@ -14,6 +15,7 @@ use windlass_cluster::cache::once;
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::clock::deadline;
 use windlass_status::defaults::timeout;
+use windlass_status::freshness::is_unreported;
 use windlass_status::processing::{has_timed_out, reachable_since};
 
 use crate::{table, unreadable};
@@ -83,7 +85,7 @@ pub async fn read(client: &Client, placement: &Placement) -> Result<Clocks, ApiE
         let status = binding.status.as_ref();
         status.is_some_and(|status| status.processing_since.is_some())
     };
-    if !bindings.iter().any(is_running) {
+    if !bindings.iter().any(is_running) && awaited(placement).is_empty() {
         return Ok(Clocks::new());
     }
     let clusters: Api<MemberCluster> = Api::all(client.clone());
@@ -106,13 +108,39 @@ pub fn of<'a>(
     let reachable: HashMap<String, Timestamp> = clusters
         .filter_map(|cluster| Some((cluster.name_any(), reachable_since(cluster)?)))
         .collect();
+    let awaited = awaited(placement);
     bindings
         .filter(|binding| binding.metadata.deletion_timestamp.is_none())
         .filter_map(|binding| {
             let cluster = &binding.spec.target_cluster;
-            let status = binding.status.as_ref()?;
+            let stored = binding.status.as_ref();
+            let stored = stored.filter(|status| status.processing_since.is_some());
+            let awaited = awaited.get(cluster.as_str());
+            let awaited = awaited.filter(|_| stored.is_none() || is_unreported(binding));
+            let status = awaited.or(stored)?;
             let running = running(status, limit, reachable.get(cluster).copied())?;
             Some((cluster.clone(), running))
+        })
+        .collect()
+}
+
+/// The clocks of clusters whose agents have not answered yet. Their bindings get a status only with the answer.
+fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
+    let status = placement.status.iter();
+    let entries = status.flat_map(|status| status.placement_statuses.iter().flatten());
+    entries
+        .filter_map(|entry| {
+            let waiting = entry.conditions.iter().flatten().find(|condition| {
+                matches!(
+                    BindingReason::parse(&condition.reason),
+                    Some(BindingReason::ApplyInProgress | BindingReason::DiffReportInProgress)
+                )
+            })?;
+            let status = BindingStatus {
+                processing_since: Some(waiting.last_transition_time.clone()),
+                ..BindingStatus::default()
+            };
+            Some((entry.cluster_name.as_deref()?, status))
         })
         .collect()
 }

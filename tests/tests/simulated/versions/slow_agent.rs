@@ -49,6 +49,13 @@ pub fn an_agent_that_never_answers_times_out(Fixture { agents, fleet }: &Fixture
     app.until("the placement shows the wait", || {
         app.status(APPLIED) == "ApplyInProgress"
     });
+    let kubeconfig = format!("--kubeconfig={}", fleet.kubeconfig("hub").display());
+    // The command fails because the placement is not ready.
+    let (Ok(shown) | Err(shown)) = fleet.windlass(&["status", "never", &kubeconfig]);
+    let row = shown
+        .lines()
+        .find(|line| line.trim_start().starts_with("member-2"));
+    assert!(row.is_some_and(|row| row.contains(" in ")), "{shown}");
     let patch = r#"{"spec":{"strategy":{"timeout":"1s"}}}"#;
     fleet.kubectl("hub", &format!("patch crp never --type merge -p {patch}"));
     app.until("the binding has the timeout after a heartbeat", || {
