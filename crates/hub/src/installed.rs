@@ -56,26 +56,14 @@ pub async fn is_kind_deleted(hub: &Writer, crd: &str) -> Result<bool, ApiError> 
 /// # Errors
 /// See [`InstalledError`].
 pub async fn check(hub: &Writer) -> Result<(), InstalledError> {
-    let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(
-        "apiextensions.k8s.io",
-        "v1",
-        "CustomResourceDefinition",
-    ));
     let mut lines = crd::HUB_FIELDS.lines().peekable();
     while let Some((name, version)) = lines.next().and_then(|line| line.split_once(' ')) {
         let mut fields = Vec::new();
         while let Some(field) = lines.next_if(|line| line.starts_with(' ')) {
             fields.push(field);
         }
-        match hub.get_dyn(&kind, None, name).await {
-            Ok(Some(installed)) => {
-                if let Some(field) = missing(&fields, version, &installed.data["spec"]) {
-                    return Err(InstalledError::Missing {
-                        crd: name.to_owned(),
-                        field,
-                    });
-                }
-            }
+        match missing_field(hub, name, version, &fields).await {
+            Ok(Some(missing)) => return Err(missing),
             Ok(None) => {}
             Err(error) => {
                 tracing::warn!(
@@ -87,6 +75,26 @@ pub async fn check(hub: &Writer) -> Result<(), InstalledError> {
         }
     }
     Ok(())
+}
+
+/// Reads an installed CRD, and reports the first of these fields that it lacks.
+pub(crate) async fn missing_field(
+    hub: &Writer,
+    name: &str,
+    version: &str,
+    fields: &[&str],
+) -> Result<Option<InstalledError>, ApiError> {
+    let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(
+        "apiextensions.k8s.io",
+        "v1",
+        "CustomResourceDefinition",
+    ));
+    let installed = hub.get_dyn(&kind, None, name).await?;
+    let field = installed.and_then(|installed| missing(fields, version, &installed.data["spec"]));
+    Ok(field.map(|field| InstalledError::Missing {
+        crd: name.to_owned(),
+        field,
+    }))
 }
 
 /// Logs the features that this API server is too old for. It logs nothing if the server doesn't answer.

@@ -4,11 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::{Api, ResourceExt};
+use kube::{Api, Resource, ResourceExt};
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::names::{is_name, master_snapshot};
 use windlass_api::run::UpdateRunStatus;
-use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::resolved::Resolved;
@@ -18,12 +19,13 @@ use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::runs::{
     RunStep, ended, grace, named_index, request, sooner, with_labels,
 };
-use windlass_rollout::run::is_initialized;
+use windlass_rollout::run::{is_initialized, may_be_compressed};
 use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, until};
 use super::state::State;
 use crate::caches::scoped::api_in;
+use crate::installed::{crd_of, missing_field};
 
 impl Actor {
     /// The runs of a placement that are not over, from the caches.
@@ -114,6 +116,7 @@ impl Actor {
         step: &RunStep,
     ) -> Result<(), ApiError> {
         let RunStep { run, plan, .. } = step;
+        self.check_storage(picture, step).await?;
         let open = picture
             .runs
             .iter()
@@ -164,6 +167,33 @@ impl Actor {
         let live = self.writer.replace(&labelled).await?;
         self.world.runs.observe(live.clone());
         self.put_run_status(&live, plan.status.clone()).await
+    }
+
+    /// With the CRD of an earlier release, a large run could not record its later steps, so it must not start.
+    async fn check_storage(&self, picture: &Picture, step: &RunStep) -> Result<(), ApiError> {
+        let run = &*step.run;
+        let specs = picture.bindings.iter().map(|binding| &binding.spec);
+        let has = || {
+            specs
+                .map(|spec| (&*spec.target_cluster, spec))
+                .collect_map()
+        };
+        if is_initialized(run) || !may_be_compressed(run, &step.plan.status, &has()) {
+            return Ok(());
+        }
+        let scope = Scope::of(run);
+        let (crd, version) = (crd_of::<UpdateRun>(&scope), UpdateRun::version(&scope));
+        let field = [" status", "  compressedClusters"];
+        let error = match missing_field(&self.writer, &crd, &version, &field).await {
+            Ok(Some(error)) => error,
+            // The hub may lack the right to read CRDs.
+            Ok(None) | Err(ApiError::Rejected(_)) => return Ok(()),
+            Err(error) => return Err(error),
+        };
+        let why = format!("This run has many clusters, and {error}");
+        let status = windlass_rollout::run::wait(run, &why, picture.now);
+        self.put_run_status(run, status).await?;
+        Err(ApiError::Rejected(why))
     }
 
     async fn put_run_status(

@@ -28,4 +28,5 @@ mod walk;
 pub use advance::{advance, advance_with, fail, hold, is_initialized, is_over};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
+pub use room::may_be_compressed;
 pub use view::{Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, version_of};

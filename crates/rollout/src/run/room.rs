@@ -22,6 +22,8 @@ const CLUSTERS: usize = 4_500;
 /// Maximum size of the entries of clusters without their messages, compressed, in bytes. The rest of the 1.5 MiB is for
 /// messages, for clusters that join, and for data that exists only once.
 const ENTRIES: usize = 1_000_000;
+/// Up to this size of the entries, a status with all its messages stays below the 1.5 MB from which it is compressed.
+const PLAIN_ENTRIES: usize = 1_200_000;
 /// Maximum total size of messages about single clusters in one direction, in bytes.
 const MESSAGES: usize = 130_000;
 /// What the times and the variety of conditions add to a compressed entry, in bytes.
@@ -41,26 +43,45 @@ pub fn is_enough(
     status: &UpdateRunStatus,
     has: &BTreeMap<&str, &BindingSpec>,
 ) -> bool {
+    let entries = [at_the_end(status, has)];
+    let clusters = entries[0].len();
+    let needed = || directions(run, status) * (compressed_size(&entries) + VARIETY * clusters);
+    clusters <= CLUSTERS && (stored_size(&entries) <= SMALL || needed() <= ENTRIES)
+}
+
+/// Whether a run that starts with this status may later need the field `compressedClusters`. `has` contains the
+/// current spec of each cluster's binding.
+#[must_use]
+pub fn may_be_compressed(
+    run: &UpdateRun,
+    status: &UpdateRunStatus,
+    has: &BTreeMap<&str, &BindingSpec>,
+) -> bool {
+    directions(run, status) * stored_size(&at_the_end(status, has)) > PLAIN_ENTRIES
+}
+
+/// The entries of all clusters after their update.
+fn at_the_end(status: &UpdateRunStatus, has: &BTreeMap<&str, &BindingSpec>) -> Vec<ClusterStatus> {
     let stages = status.stages_status.iter().flatten();
-    let clusters = stages.chain(&status.deletion_stage_status);
-    let clusters: Vec<_> = clusters.flat_map(|stage| &stage.clusters).collect();
-    if clusters.len() > CLUSTERS {
-        return false;
-    }
+    let stages = stages.chain(&status.deletion_stage_status);
     let apply = status.applied_strategy.clone().unwrap_or_default();
     let conditions = finished();
-    let updated = |cluster: &&ClusterStatus| ClusterStatus {
+    let updated = |cluster: &ClusterStatus| ClusterStatus {
         previous: has
             .get(&*cluster.cluster_name)
             .map(|has| version_of(has, &apply)),
         conditions: conditions.clone(),
-        ..(*cluster).clone()
+        ..cluster.clone()
     };
-    let entries = [clusters.iter().map(updated).collect()];
-    // An entry in a rollback has at most the same content.
-    let directions = if may_return(run, status) { 2 } else { 1 };
-    stored_size(&entries) <= SMALL
-        || directions * (compressed_size(&entries) + VARIETY * clusters.len()) <= ENTRIES
+    stages
+        .flat_map(|stage| &stage.clusters)
+        .map(updated)
+        .collect()
+}
+
+/// How many entries a cluster may get. An entry in a rollback has at most the same content.
+fn directions(run: &UpdateRun, status: &UpdateRunStatus) -> usize {
+    if may_return(run, status) { 2 } else { 1 }
 }
 
 /// The conditions of a cluster that was updated.
