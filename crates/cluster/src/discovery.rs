@@ -5,8 +5,8 @@
 //! and a request for one group is much cheaper than one for all.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use http::Request;
@@ -16,7 +16,7 @@ use kube::client::{APIGroupDiscoveryList, APIResourceDiscovery};
 use kube::core::discovery::v2::ACCEPT_AGGREGATED_DISCOVERY_V2;
 use kube::core::{ApiResource, GroupVersion, GroupVersionKind};
 use parking_lot::RwLock;
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
 use tokio::sync::Mutex;
 use windlass_api::collections::StableSort;
 
@@ -28,6 +28,9 @@ use crate::exchange::{Failure, decode, exchange};
 const PAUSE: Duration = Duration::from_secs(1);
 /// Limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many different sets of kinds are remembered, so that servers can share them.
+const SHARED_SETS: usize = 32;
 
 /// A kind that a server knows.
 #[derive(Clone, Debug, PartialEq)]
@@ -64,9 +67,24 @@ pub struct Discovery {
     fetch: Arc<Mutex<Asked>>,
 }
 
+type Known = HashMap<GroupVersionKind, KnownKind>;
+
+/// The same kinds that another server has, if there is one. Most members of a fleet have the same.
+fn shared(known: Known) -> Arc<Known> {
+    static RECENT: parking_lot::Mutex<Vec<Weak<Known>>> = parking_lot::Mutex::new(Vec::new());
+    let mut recent = RECENT.lock();
+    let mut others = recent.iter().filter_map(Weak::upgrade);
+    others.find(|other| **other == known).unwrap_or_else(|| {
+        let known = Arc::new(known);
+        recent.insert(0, Arc::downgrade(&known));
+        recent.truncate(SHARED_SETS);
+        known
+    })
+}
+
 #[derive(Clone, Default)]
 struct Kinds {
-    known: HashMap<GroupVersionKind, KnownKind>,
+    known: Arc<Known>,
     /// Group versions whose own server does not report their kinds.
     silent: Vec<GroupVersion>,
     /// Whether everything was fetched, and no other kind was found since.
@@ -80,6 +98,13 @@ struct Kinds {
 struct Asked {
     all: Option<(Instant, Result<(), ApiError>)>,
     versions: HashMap<(String, String), (Instant, Answer)>,
+}
+
+/// The kind of any answer.
+#[derive(Deserialize)]
+struct Typed {
+    #[serde(default)]
+    kind: String,
 }
 
 /// The kinds of one group version.
@@ -138,7 +163,7 @@ impl Discovery {
         let found = if self.read(|kinds| kinds.fetched) {
             self.known(kind)
         } else {
-            self.fetch_all(&mut asked).await?.known.remove(kind)
+            self.fetch_all(&mut asked).await?.known.get(kind).cloned()
         };
         if found.is_some() {
             return Ok(found);
@@ -279,7 +304,7 @@ impl Discovery {
             }
         }
         Ok(Kinds {
-            known,
+            known: shared(known),
             silent,
             complete: false,
             fetched: true,
@@ -298,8 +323,8 @@ impl Discovery {
         let gv = GroupVersion::gv(group, version);
         let root = if group.is_empty() { "/api" } else { "/apis" };
         let path = format!("{root}/{}", gv.api_version());
-        let answer = match self.get::<APIResourceList>(&path, "application/json").await {
-            Ok(list) => Ok(of_version(&gv, list)),
+        let answer = match self.get(&path, "application/json").await {
+            Ok(list) => decode(&list).map(|list| of_version(&gv, list)),
             Err(ApiError::NotFound(_)) => Ok(Vec::new()),
             Err(error) => Err(error),
         };
@@ -311,7 +336,7 @@ impl Discovery {
                 if !kinds.known.contains_key(&gvk(&kind.resource)) {
                     // This answer does not show which of its versions is preferred.
                     kinds.complete = false;
-                    insert(&mut kinds.known, kind.clone());
+                    insert(Arc::make_mut(&mut kinds.known), kind.clone());
                     self.generation.fetch_add(1, Ordering::AcqRel);
                 }
             });
@@ -320,24 +345,24 @@ impl Discovery {
     }
 
     async fn groups(&self, path: &str) -> Result<APIGroupDiscoveryList, ApiError> {
-        let answer: serde_json::Value = self.get(path, ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
+        let answer = self.get(path, ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
         // A server without support for the new format answers in the old one.
-        if answer.get("kind").and_then(serde_json::Value::as_str) != Some("APIGroupDiscoveryList") {
+        if decode::<Typed>(&answer)?.kind != "APIGroupDiscoveryList" {
             return Err(ApiError::Rejected(
                 "the server does not support aggregated discovery; use Kubernetes 1.30 or newer"
                     .to_owned(),
             ));
         }
-        serde_json::from_value(answer).map_err(|error| ApiError::unreadable(&error))
+        decode(&answer)
     }
 
-    async fn get<T: DeserializeOwned>(&self, path: &str, accept: &str) -> Result<T, ApiError> {
+    async fn get(&self, path: &str, accept: &str) -> Result<String, ApiError> {
         let request = Request::get(path)
             .header(http::header::ACCEPT, accept)
             .body(Vec::new())
             .map_err(|error| ApiError::Rejected(error.to_string()))?;
         let answer = exchange(&self.client, request, REQUEST_TIMEOUT).await;
-        decode(&answer.map_err(Failure::into_error)?)
+        answer.map_err(Failure::into_error)
     }
 }
 
@@ -385,7 +410,7 @@ fn gvk(resource: &ApiResource) -> GroupVersionKind {
 }
 
 /// If there are two resources of one kind, the one that can be watched is the main one.
-fn insert(known: &mut HashMap<GroupVersionKind, KnownKind>, kind: KnownKind) {
+fn insert(known: &mut Known, kind: KnownKind) {
     let key = gvk(&kind.resource);
     if kind.watchable || !known.contains_key(&key) {
         known.insert(key, kind);

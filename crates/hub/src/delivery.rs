@@ -103,35 +103,48 @@ impl Delivery {
     /// Works until the queue is closed. Many workers run this at once, so they share it.
     pub async fn work(self: Arc<Self>) {
         let queue = self.world.queues.bindings.clone();
-        work(queue, "binding", |key| {
-            let this = Arc::clone(&self);
-            async move { this.process(&key).await }
-        })
+        let this = &self;
+        work(
+            queue,
+            "binding",
+            |key| async move { this.process(&key).await },
+        )
         .await;
     }
 
-    async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+    async fn process(self: &Arc<Self>, key: &ObjectKey) -> Result<Next, ApiError> {
+        let Some(cluster) = self.world.bindings.index_value(key, BY_CLUSTER) else {
+            return Ok(self.forget(key));
+        };
+        let Some(_place) = self.lanes.enter(&cluster, key) else {
+            return Ok(Next::Event);
+        };
         // A binding is unpacked only when it is its turn.
-        let cluster = self.world.bindings.index_value(key, BY_CLUSTER);
-        let place = cluster.map(|cluster| self.lanes.enter(&cluster, key));
-        if matches!(place, Some(None)) {
-            return Ok(Next::Event);
-        }
-        let Some(binding) = place.as_ref().and_then(|_| self.world.bindings.get(key)) else {
-            self.members.note_held(key, false);
-            self.world.confirmed.forget(key);
-            self.world.awaited.forget(key);
-            self.lanes.skip(key);
-            return Ok(Next::Event);
+        let Some(binding) = self.world.bindings.get(key) else {
+            return Ok(self.forget(key));
         };
         log_binding(&binding);
         let traces = &self.world.observer.traces;
         let step = traces.step(&parent(&binding), "deliver", precise_now());
         let step = step.on(&binding.spec.target_cluster);
-        step.finish(self.reconcile(key, binding).await)
+        // The future is large, and many calls end before it is needed.
+        step.finish(Box::pin(self.reconcile(key, binding)).await)
     }
 
-    async fn reconcile(&self, key: &ObjectKey, binding: Arc<Binding>) -> Result<Next, ApiError> {
+    /// A binding was deleted.
+    fn forget(&self, key: &ObjectKey) -> Next {
+        self.members.note_held(key, false);
+        self.world.confirmed.forget(key);
+        self.world.awaited.forget(key);
+        self.lanes.skip(key);
+        Next::Event
+    }
+
+    async fn reconcile(
+        self: &Arc<Self>,
+        key: &ObjectKey,
+        binding: Arc<Binding>,
+    ) -> Result<Next, ApiError> {
         if binding.metadata.deletion_timestamp.is_some() {
             return self.remove(&binding).await;
         }

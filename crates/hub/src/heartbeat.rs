@@ -184,6 +184,16 @@ impl KnownSince {
     }
 }
 
+/// Shortens a long wait for a probe so that it ends at a whole even second of the process' uptime. Waking the process
+/// costs more than a probe, so the probes of a large fleet are sent in batches.
+pub(crate) fn batched(wait: Duration, uptime: Duration) -> Duration {
+    const BATCH: u64 = 2;
+    if wait.as_secs() < 5 * BATCH {
+        return wait;
+    }
+    Duration::from_secs((uptime + wait).as_secs() / BATCH * BATCH).saturating_sub(uptime)
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -405,6 +415,19 @@ mod tests {
                 wrong.observe(written + skew, at(start, second));
                 prop_assert_eq!(right.at(), wrong.at());
             }
+        }
+    }
+
+    #[test]
+    fn long_waits_for_probes_end_together() {
+        let millis = Duration::from_millis;
+        for (wait, uptime, expected) in [
+            (20_000, 100, 19_900),
+            (21_500, 400, 19_600),
+            (18_100, 1_950, 18_050),
+            (900, 500, 900),
+        ] {
+            assert_eq!(batched(millis(wait), millis(uptime)), millis(expected));
         }
     }
 }

@@ -291,6 +291,7 @@ impl Controllers for Hub {
         self.members.identify(lead.seat()).await;
         process.setup.caches.wait_synced().await;
         tracing::info!("the hub is in sync");
+        self.members.connect_all().await;
         workers.spawn_many("clusters", CLUSTER_WORKERS, || self.members.clone().work());
         lead.leads().await;
         self.members.lead();

@@ -22,14 +22,13 @@
 
 mod addons;
 mod changes;
+mod pull;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Namespace, Node, Secret};
-use k8s_openapi::api::rbac::v1::ClusterRole;
-use kube::core::PartialObjectMeta;
+use k8s_openapi::api::core::v1::{Node, Secret};
 use kube::{Resource, ResourceExt};
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::eviction::{
@@ -37,10 +36,9 @@ use windlass_api::eviction::{
 };
 use windlass_api::member::MemberCluster;
 use windlass_api::profile::ClusterProfile;
-use windlass_api::pull::InternalMemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::queue::Depth;
 use windlass_cluster::{Cache, Change, Queue};
@@ -54,7 +52,6 @@ use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
-use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names::placements_of;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
@@ -67,7 +64,6 @@ use crate::caches::overrides::interest::{Asking, concerned};
 use crate::caches::overrides::newest::{Newest, newest};
 use crate::caches::runs::{overrides_of, run_of};
 use crate::caches::scoped::ScopedCache;
-use crate::caches::works::{binding_of, is_equivalent};
 use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::observe::Observer;
 use crate::queues::{Queues, enqueue};
@@ -227,6 +223,10 @@ impl Triggers {
             if !queues.own.caused(change, |cluster| cluster.status.as_ref()) {
                 enqueue(&queues.clusters, change.key.name.clone(), change.initial);
             }
+            // At the start, every binding and placement is enqueued anyway.
+            if change.initial {
+                return;
+            }
             let (old, new) = (change.old.as_deref(), change.new.as_deref());
             let concerns = ClusterChange::of(old, new);
             let is_reachable_again = new.and_then(reachable_since) > old.and_then(reachable_since);
@@ -235,10 +235,6 @@ impl Triggers {
             let contact_differs =
                 old.and_then(unreachable_since) != new.and_then(unreachable_since);
             let leaves = new.is_some_and(|new| new.metadata.deletion_timestamp.is_some());
-            // At the start, every binding and placement is enqueued anyway.
-            if change.initial {
-                return;
-            }
             if all
                 || is_reachable_again
                 || contact_differs
@@ -251,13 +247,13 @@ impl Triggers {
                         || relabelled && !named_by(&binding.spec).is_empty()
                         || is_reachable_again && may_have_clock(&binding)
                     {
-                        enqueue(&queues.bindings, ObjectKey::of(&*binding), change.initial);
+                        queues.bindings.add(ObjectKey::of(&*binding));
                     }
                     // A binding whose placement is missing must not stop a cluster from leaving.
                     if let Some(parent) =
                         placement_of(&*binding).filter(|_| leaves || contact_differs)
                     {
-                        enqueue(&queues.placements, parent, change.initial);
+                        queues.placements.add(parent);
                     }
                 }
             }
@@ -269,7 +265,7 @@ impl Triggers {
                 let key = ObjectKey::of(&*placement);
                 let is_namespaced = !key.namespace.is_empty();
                 if concerns.to(placement.spec.policy.as_ref(), is_namespaced) {
-                    enqueue(&queues.placements, key, change.initial);
+                    queues.placements.add(key);
                 }
             }
         })
@@ -531,73 +527,6 @@ impl caches::overrides::Triggers for Triggers {
             }
             for placement in all {
                 enqueue(&queues.placements, placement, change.initial);
-            }
-        })
-    }
-}
-
-impl caches::works::Triggers for Triggers {
-    fn work(&self) -> OnChange<WorkMeta> {
-        let queues = self.queues.clone();
-        Arc::new(move |change| {
-            if let (Some(old), Some(new)) = (&change.old, &change.new)
-                && is_equivalent(old, new)
-            {
-                return;
-            }
-            // Works that exist at the start are read when their binding is reconciled.
-            let both = [&change.new, &change.old].into_iter().flatten();
-            let bindings: BTreeSet<ObjectKey> = both.filter_map(|work| binding_of(work)).collect();
-            for binding in bindings.into_iter().filter(|_| !change.initial) {
-                queues.bindings.add(binding);
-            }
-            // A cluster that is leaving waits until its last Work is deleted.
-            if change.new.is_none()
-                && let Some(cluster) = names::cluster_of_namespace(&change.key.namespace)
-            {
-                queues.clusters.add(cluster.to_owned());
-            }
-        })
-    }
-
-    fn agent(&self) -> OnChange<InternalMemberCluster> {
-        let queue = self.queues.clusters.clone();
-        Arc::new(move |change| {
-            if let Some(cluster) = names::cluster_of_namespace(&change.key.namespace) {
-                enqueue(&queue, cluster.to_owned(), change.initial);
-            }
-        })
-    }
-
-    fn prepared<K: Resource + 'static>(
-        &self,
-        namespace: impl Fn(&K) -> String + Send + Sync + 'static,
-    ) -> OnChange<K> {
-        let queue = self.queues.clusters.clone();
-        Arc::new(move |change| {
-            let object = change.new.as_deref().or(change.old.as_deref());
-            let namespace = object.map(&namespace).unwrap_or_default();
-            if !change.initial
-                && let Some(cluster) = names::cluster_of_namespace(&namespace)
-            {
-                queue.add(cluster.to_owned());
-            }
-        })
-    }
-
-    /// Guard rails that are installed later must get an exception for every agent.
-    fn guard_rails(
-        &self,
-        namespaces: &Cache<PartialObjectMeta<Namespace>>,
-    ) -> OnChange<PartialObjectMeta<ClusterRole>> {
-        let (queue, namespaces) = (self.queues.clusters.clone(), namespaces.clone());
-        Arc::new(move |change| {
-            for namespace in namespaces.list() {
-                if let Some(cluster) = names::cluster_of_namespace(&namespace.name_any())
-                    && !change.initial
-                {
-                    queue.add(cluster.to_owned());
-                }
             }
         })
     }

@@ -400,16 +400,15 @@ impl Member {
     /// The UID of the cluster's namespace `kube-system`. Credentials that were created by hand may not allow reading
     /// it.
     async fn cluster_uid(&self) -> Result<Option<&str>, ApiError> {
-        let known = &self.claimant.cluster_uid;
-        if let Some(uid) = known.get() {
-            return Ok(uid.as_deref());
-        }
-        let uid = match self.writer.get::<Namespace>(None, "kube-system").await {
-            Ok(namespace) => namespace.and_then(|namespace| namespace.metadata.uid),
-            Err(ApiError::Rejected(_)) => return Ok(None),
-            Err(error) => return Err(error),
+        let read = || async {
+            let namespace = self.writer.get::<Namespace>(None, "kube-system").await?;
+            Ok(namespace.and_then(|namespace| namespace.metadata.uid))
         };
-        Ok(known.get_or_init(|| uid).as_deref())
+        match self.claimant.cluster_uid.get_or_try_init(read).await {
+            Ok(uid) => Ok(uid.as_deref()),
+            Err(ApiError::Rejected(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Reads the claim, and signs or contests it if the intended step requires that.

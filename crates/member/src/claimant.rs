@@ -1,9 +1,9 @@
 //! The hub on whose behalf an engine writes.
 
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 
 use parking_lot::Mutex;
+use tokio::sync::OnceCell;
 use windlass_cluster::lease::lead::Seat;
 
 /// A hub, as its engines know it.
@@ -24,7 +24,7 @@ pub(crate) struct Claimant {
     /// The resourceVersion of the claim with the signature of this process; 0: it has not signed.
     pub signed: AtomicU64,
     /// The UID of the cluster's namespace `kube-system`, once it is read; none: it has no such namespace.
-    pub cluster_uid: OnceLock<Option<String>>,
+    pub cluster_uid: OnceCell<Option<String>>,
 }
 
 impl Claimant {

@@ -34,7 +34,8 @@ impl std::panic::RefUnwindSafe for Memory {}
 
 #[derive(Default)]
 struct State {
-    clean: HashMap<ManifestId, (String, String)>,
+    /// The state of each object after its last apply. Every placed object has one, so both are digests.
+    clean: HashMap<Digest, Digest>,
     failures: HashMap<ManifestId, HashMap<String, Failure>>,
     revert_backoffs: HashMap<ManifestId, RevertBackoff>,
     scaled: HashSet<ManifestId>,
@@ -69,10 +70,20 @@ struct RevertBackoff {
     until: Instant,
 }
 
+/// The same for all versions of an object's kind.
+fn id_digest(id: &ManifestId) -> Digest {
+    let parts = (&id.group, &id.kind, &id.namespace, &id.name);
+    Digest::of_bytes(format!("{parts:?}").as_bytes())
+}
+
+fn state_digest((uid, version): (String, String)) -> Digest {
+    Digest::of_bytes([uid, version].join("\n").as_bytes())
+}
+
 impl Memory {
     /// Whether an object is unchanged since the last apply.
     pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
-        self.lock().clean.get(&id.any_version()) == Some(state)
+        self.lock().clean.get(&id_digest(id)) == Some(&state_digest(state.clone()))
     }
 
     /// The last comparison of an object for a Work, if it had the same inputs.
@@ -183,7 +194,7 @@ impl Memory {
         {
             memory.deleted_jobs.remove(&id);
         }
-        memory.clean.insert(id, state);
+        memory.clean.insert(id_digest(&id), state_digest(state));
     }
 
     /// How long to leave a change by somebody else alone, and how many were reverted in a row; none if it can be
@@ -260,7 +271,7 @@ impl Memory {
         let id = id.any_version();
         let mut memory = self.lock();
         memory.failures.remove(&id);
-        memory.clean.remove(&id);
+        memory.clean.remove(&id_digest(&id));
         memory.scaled.remove(&id);
         memory.stuck_from.remove(&id);
     }

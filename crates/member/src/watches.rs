@@ -93,8 +93,8 @@ struct Listener {
 #[derive(Default)]
 struct State {
     caches: HashMap<GroupVersionKind, Cache<DynamicObject>>,
-    /// Kinds in use, by Work.
-    uses: HashMap<String, HashSet<GroupVersionKind>>,
+    /// Kinds in use, by Work. Works with the same kinds share one set.
+    uses: HashMap<String, Arc<HashSet<GroupVersionKind>>>,
 }
 
 impl Watches {
@@ -145,8 +145,10 @@ impl Watches {
             .collect();
         if used.is_empty() {
             state.uses.remove(work);
-        } else if state.uses.get(work) != Some(&used) {
-            state.uses.insert(work.to_owned(), used.clone());
+        } else if state.uses.get(work).is_none_or(|known| **known != used) {
+            let same = state.uses.values().find(|other| ***other == used).cloned();
+            let same = same.unwrap_or_else(|| Arc::new(used.clone()));
+            state.uses.insert(work.to_owned(), same);
         }
         for kind in kinds.iter().filter(|kind| kind.watchable) {
             state

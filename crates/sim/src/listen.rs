@@ -13,7 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use hyper::server::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::service::TowerToHyperService;
-use rcgen::{CertifiedKey, generate_simple_self_signed};
+use rcgen::{CertificateParams, KeyPair, PKCS_ECDSA_P256_SHA256};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use serde_json::{Value, json};
@@ -47,8 +47,12 @@ impl Certificate {
     /// When the process has no TLS implementation.
     pub fn new() -> io::Result<Self> {
         let names = vec![Ipv4Addr::LOCALHOST.to_string(), "localhost".to_owned()];
-        let CertifiedKey { cert, signing_key } =
-            generate_simple_self_signed(names).map_err(io::Error::other)?;
+        // A curve that real clusters use. The library's default, P-384, makes each handshake ten times as expensive.
+        let signing_key =
+            KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(io::Error::other)?;
+        let cert =
+            CertificateParams::new(names).and_then(|params| params.self_signed(&signing_key));
+        let cert = cert.map_err(io::Error::other)?;
         let pem = signing_key.serialize_pem();
         let key = PrivateKeyDer::Pkcs8(signing_key.serialize_der().into());
         let config = ServerConfig::builder()

@@ -117,6 +117,21 @@ impl Content {
         (key, (!is_known).then(|| store.slot(object)))
     }
 
+    /// As [`Self::row`], for a page that others follow. The first list of a packed cache is stored and reported at
+    /// once, because its objects would be packed before the list ends, and be unpacked again only for the report.
+    pub(super) fn early_row(&self, object: Arc<dyn Object>) -> Listed {
+        if self.synced.get() || !self.store.read().packs() {
+            return self.row(object);
+        }
+        let (key, slot) = self.row(object);
+        let _order = self.order.lock();
+        let change = slot.and_then(|slot| self.store.write().apply_listed(key.clone(), slot));
+        if let Some(change) = change {
+            self.report(change, true);
+        }
+        (key, None)
+    }
+
     /// Replaces the content with a complete list. Returns objects whose state is still uncertain.
     pub(super) fn finish_list(
         &self,

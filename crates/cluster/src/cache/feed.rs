@@ -103,6 +103,9 @@ impl Feed {
             };
             for object in page.objects {
                 match object {
+                    Sent::Object(object) if page.next.is_some() => {
+                        rows.push(self.cache.early_row(object));
+                    }
                     Sent::Object(object) => rows.push(self.cache.row(object)),
                     Sent::Unreadable(object) => unreadable.push(object),
                 }

@@ -23,7 +23,7 @@ static DECODED: LazyLock<usize> = LazyLock::new(|| {
     let given = testing::setting("WINDLASS_DECODED_OBJECTS");
     given
         .and_then(|number| number.parse().ok())
-        .unwrap_or(16_384)
+        .unwrap_or(8_192)
 });
 /// Those objects, the oldest first.
 static RECENT: Mutex<VecDeque<Weak<Slot>>> = Mutex::new(VecDeque::new());
@@ -43,7 +43,7 @@ pub(super) struct Codec {
     similar: Similar,
     type_: TypeId,
     encode: fn(&dyn Object) -> Option<Vec<u8>>,
-    decode: fn(&[u8]) -> serde_json::Result<Arc<dyn Object>>,
+    decode: fn(&str) -> serde_json::Result<Arc<dyn Object>>,
 }
 
 impl Codec {
@@ -56,7 +56,7 @@ impl Codec {
             type_: TypeId::of::<K>(),
             encode: |object| serde_json::to_vec(<dyn Any>::downcast_ref::<K>(object)?).ok(),
             decode: |text| {
-                let mut object: K = serde_json::from_str(&String::from_utf8_lossy(text))?;
+                let mut object: K = serde_json::from_str(text)?;
                 trim_metadata(object.meta_mut());
                 Ok(Arc::new(object))
             },
@@ -152,7 +152,8 @@ impl Slot {
             return object;
         }
         let packed = self.codec.as_ref().zip(forms.packed.as_ref());
-        let object = packed.and_then(|(codec, packed)| (codec.decode)(&packed.text()).ok());
+        let object = packed
+            .and_then(|(codec, packed)| (codec.decode)(str::from_utf8(&packed.text()).ok()?).ok());
         // A missing object could cause a deletion, so a bug must not look like one.
         #[allow(clippy::expect_used, reason = "the text was encoded from this type")]
         let object = object.expect("a packed object can be decoded");

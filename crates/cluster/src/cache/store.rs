@@ -128,6 +128,10 @@ impl Store {
         }
     }
 
+    pub(super) const fn packs(&self) -> bool {
+        self.codec.is_some()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.objects.len()
     }
@@ -348,7 +352,7 @@ impl Store {
         }
     }
 
-    fn apply_listed(&mut self, key: ObjectKey, object: Arc<Slot>) -> Option<Delta> {
+    pub(super) fn apply_listed(&mut self, key: ObjectKey, object: Arc<Slot>) -> Option<Delta> {
         if !self
             .tombstones
             .lets_through_listed(object.state(), self.epoch)

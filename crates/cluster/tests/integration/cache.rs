@@ -9,6 +9,7 @@ use kube::runtime::watcher;
 use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
+use windlass_cluster::cache::Similar;
 use windlass_cluster::{Cache, CacheOptions, clock};
 
 use crate::common;
@@ -16,6 +17,23 @@ use crate::common::kind::{Fixture, Kind};
 
 fn decode(object: Value) -> ConfigMap {
     serde_json::from_value(object).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_packed_cache_reports_each_object_of_a_paged_list_once() {
+    let (kind, names) = (Kind::default(), ["a", "b", "c", "d", "e"]);
+    for name in names {
+        kind.put(name, name);
+    }
+    let mut f = Fixture::start_with(&kind, Some(Similar::ByKey));
+    for name in names {
+        assert_eq!(f.next().await, format!("add n/{name} initially"));
+    }
+    f.watching().await;
+    assert!(f.quiet() && f.cache.is_synced());
+    assert_eq!(f.cache.len(), names.len());
+    kind.delete("a");
+    assert_eq!(f.next().await, "delete n/a");
 }
 
 #[tokio::test(start_paused = true)]

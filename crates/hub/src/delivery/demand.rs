@@ -38,7 +38,7 @@ pub(super) enum Occasion {
 
 /// See the module.
 pub(super) struct FleetDemand {
-    delivery: Delivery,
+    delivery: Arc<Delivery>,
     binding: Arc<Binding>,
     placement: ObjectKey,
     occasion: Occasion,
@@ -46,9 +46,13 @@ pub(super) struct FleetDemand {
 
 impl Delivery {
     /// The demand on the cluster of a binding.
-    pub(super) fn demand(&self, binding: Arc<Binding>, occasion: Occasion) -> Arc<dyn Demand> {
+    pub(super) fn demand(
+        self: &Arc<Self>,
+        binding: Arc<Binding>,
+        occasion: Occasion,
+    ) -> Arc<dyn Demand> {
         Arc::new(FleetDemand {
-            delivery: self.clone(),
+            delivery: Arc::clone(self),
             placement: parent(&binding),
             binding,
             occasion,
@@ -98,7 +102,7 @@ impl FleetDemand {
             contents,
             writer,
             ..
-        } = &self.delivery;
+        } = &*self.delivery;
         let decision = world.decisions.last(&self.placement);
         let selected = decision.and_then(|decision| contents.selected(&self.placement, &decision));
         if let Some(listed) = selected.as_ref().and_then(|catalog| catalog.get(id)) {

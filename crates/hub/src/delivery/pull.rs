@@ -30,7 +30,7 @@ use crate::worker::Next;
 impl Delivery {
     /// Writes the Works of a binding if necessary, and copies their agent's report to the binding.
     pub(super) async fn deliver_pull(
-        &self,
+        self: &Arc<Self>,
         (binding, placement): (&Arc<Binding>, &Placement),
         content: &Arc<Content>,
         manifests: &[Arc<Manifest>],
@@ -107,7 +107,7 @@ impl Delivery {
 
     /// Deletes a binding's Works, with or without the objects in them, and then releases the binding.
     pub(super) async fn remove_pull(
-        &self,
+        self: &Arc<Self>,
         binding: &Binding,
         live: Option<&Placement>,
         mode: RemovalMode,

@@ -27,7 +27,7 @@ const FINALIZERS: [&str; 2] = [labels::WORK_FINALIZER, labels::SCHEDULER_BINDING
 
 impl Delivery {
     /// Removes the objects that a deleted binding placed, then releases the binding.
-    pub(super) async fn remove(&self, binding: &Binding) -> Result<Next, ApiError> {
+    pub(super) async fn remove(self: &Arc<Self>, binding: &Binding) -> Result<Next, ApiError> {
         let mut finalizers = binding.finalizers().iter();
         if !finalizers.any(|finalizer| FINALIZERS.contains(&&**finalizer)) {
             return Ok(Next::Event);
@@ -84,7 +84,7 @@ impl Delivery {
     }
 
     async fn remove_push(
-        &self,
+        self: &Arc<Self>,
         binding: &Binding,
         live: Option<&Placement>,
         mode: RemovalMode,
@@ -130,7 +130,7 @@ impl Delivery {
     }
 
     async fn remove_from(
-        &self,
+        self: &Arc<Self>,
         member: &Arc<Member>,
         binding: &Binding,
         live: Option<&Placement>,

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::{Cache, CacheOptions, ConnectOptions, connect, parse_stored_kubeconfig};
 use windlass_member::{Member, MemberOptions, credentials};
+use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
 use super::status::Endpoint;
@@ -17,18 +18,41 @@ use super::workload::{NodeResources, PodRequests};
 use super::{Connection, Liveness, Members};
 use crate::heartbeat::KnownSince;
 
+/// When a cluster was connected with its current credentials.
+enum Connected {
+    Before,
+    Now,
+}
+
 impl Members {
     /// Connects a cluster if its Secret is new or has changed. If the Secret can't be used, the connection from an
     /// earlier Secret ends, because only the stored credentials count, as after a restart.
     pub(super) async fn connect(&self, name: &str) -> Result<(), String> {
-        let result = self.connect_by_secret(name).await;
-        if result.is_err() {
-            self.disconnect(name);
+        match self.connect_by_secret(name).await {
+            Ok(Connected::Before) => {}
+            Ok(Connected::Now) => self.wake(name),
+            Err(problem) => {
+                self.disconnect(name);
+                return Err(problem);
+            }
         }
-        result
+        Ok(())
     }
 
-    async fn connect_by_secret(&self, name: &str) -> Result<(), String> {
+    /// Connects all clusters before the first reconcile, without waiting for any of them. Otherwise each binding and
+    /// placement would be reconciled once without its clusters, and again with them.
+    pub(crate) async fn connect_all(&self) {
+        for cluster in self.world.clusters.list() {
+            if is_push(&cluster) && cluster.metadata.deletion_timestamp.is_none() {
+                // The cluster's own reconcile reports a problem.
+                drop(self.connect_by_secret(&cluster.name_any()).await);
+            }
+            // Other tasks, such as the renewal of the Lease, must not wait for the whole fleet.
+            tokio::task::yield_now().await;
+        }
+    }
+
+    async fn connect_by_secret(&self, name: &str) -> Result<Connected, String> {
         let place = format!(
             "Secret {}/{}",
             names::HUB_NAMESPACE,
@@ -59,7 +83,7 @@ impl Members {
             .get(name)
             .is_some_and(|connection| connection.secret == digest)
         {
-            return Ok(());
+            return Ok(Connected::Before);
         }
         let kubeconfig =
             parse_stored_kubeconfig(&bytes.0).map_err(|error| unusable(&error.to_string()))?;
@@ -78,8 +102,7 @@ impl Members {
         connection.endpoint = endpoint;
         connection.cluster_uid = cluster_uid.cloned();
         self.connections.insert(name.to_owned(), connection);
-        self.wake(name);
-        Ok(())
+        Ok(Connected::Now)
     }
 
     /// Whether credentials are for another cluster than the MemberCluster. `join --replace` changes both, and neither

@@ -46,7 +46,7 @@ use self::former::Former;
 use self::migrate::Mode;
 use self::profiles::Profiles;
 use self::status::Endpoint;
-use crate::heartbeat::KnownSince;
+use crate::heartbeat::{KnownSince, batched};
 use crate::observe::{Skipped, skipped};
 use crate::worker::{Next, work};
 use crate::world::World;
@@ -74,6 +74,7 @@ pub struct Members {
     writer: Writer,
     requests: RequestCounter,
     policy: MemberPolicy,
+    started: Instant,
     connections: Arc<DashMap<String, Connection>>,
     revocations: Arc<DashMap<String, leave::Revocation>>,
     /// Leaving clusters whose MemberClusters somebody has deleted, not only the CustomResourceDefinition.
@@ -152,6 +153,7 @@ impl Members {
             writer,
             requests,
             policy,
+            started: clock::monotonic(),
             connections: Arc::default(),
             revocations: Arc::default(),
             asked_to_leave: Arc::default(),
@@ -182,9 +184,9 @@ impl Members {
     /// Works until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.clusters.clone();
-        work(queue, "cluster", |name| {
-            let this = self.clone();
-            async move { this.reconcile(&name).await }
+        let this = &self;
+        work(queue, "cluster", |name| async move {
+            this.reconcile(&name).await
         })
         .await;
     }
@@ -301,7 +303,6 @@ impl Members {
             .connections
             .get(name)
             .map(|connection| connection.clone());
-        let every = self.probe_period(&cluster);
         if let Some(connection) = &connection {
             if self.probe(name, connection).await.is_none() {
                 self.check_claim(name, connection).await;
@@ -318,7 +319,7 @@ impl Members {
             skipped(Skipped::Cluster);
         }
         let recheck = connection.and_then(|connection| connection.recheck(&facts));
-        Ok(Next::After(clock::jitter(every, 0.1)).sooner(recheck))
+        Ok(Next::After(self.until_probe(&cluster)).sooner(recheck))
     }
 
     /// While another process is the leader: connects to the cluster and probes it, so that this process is ready to
@@ -334,7 +335,7 @@ impl Members {
         if let Some(connection) = connection {
             self.probe(name, &connection).await;
         }
-        Next::After(clock::jitter(self.probe_period(cluster), 0.1))
+        Next::After(self.until_probe(cluster))
     }
 
     /// Reconciles every cluster, because this process is now the leader.
@@ -390,6 +391,14 @@ impl Members {
         Duration::from_secs(seconds.unsigned_abs().into()).min(self.policy.unhealthy_threshold / 3)
     }
 
+    fn until_probe(&self, cluster: &MemberCluster) -> Duration {
+        let wait = clock::jitter(self.probe_period(cluster), 0.1);
+        batched(
+            wait,
+            clock::monotonic().saturating_duration_since(self.started),
+        )
+    }
+
     /// Checks whether the cluster answers. Returns the error if it does not.
     async fn probe(&self, name: &str, connection: &Connection) -> Option<String> {
         let answer = tokio::time::timeout(PROBE_LIMIT, connection.client.apiserver_version()).await;
@@ -423,7 +432,7 @@ impl Members {
             }
             is = state.healthy;
             state.has_failed |= !answers;
-            // The connection has just woken everything, so a first probe that succeeds changes nothing.
+            // A new connection counts as reachable, so a first probe that succeeds changes nothing.
             is_news = was != is && state.has_failed;
             problem = (!answers).then(|| state.problem.clone());
         }

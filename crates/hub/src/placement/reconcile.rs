@@ -58,10 +58,12 @@ impl Actor {
     /// Works until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.placements.clone();
-        work(queue, "placement", |key| {
-            let this = self.clone();
-            async move { this.process(&key).await }
-        })
+        let this = &self;
+        work(
+            queue,
+            "placement",
+            |key| async move { this.process(&key).await },
+        )
         .await;
     }
 

@@ -59,8 +59,11 @@ impl Actor {
     /// them.
     pub(super) fn expect_reports(&self, placement: &Placement) {
         let key = ObjectKey::of(placement);
-        // Without the statuses that only wait for an agent.
-        let bindings = self.world.bindings.under(BY_PLACEMENT, &key);
+        let bindings = match is_rolling(placement) {
+            // Without the statuses that only wait for an agent.
+            true => self.world.bindings.under(BY_PLACEMENT, &key),
+            false => Vec::new(),
+        };
         let has_failed = |binding: &Arc<Binding>| {
             let status = binding.status.as_ref().filter(|_| !is_unreported(binding));
             status.is_some_and(|status| {
@@ -68,9 +71,9 @@ impl Actor {
                 failing(status.conditions.as_deref().unwrap_or_default(), objects).is_some()
             })
         };
-        let unreported = match is_rolling(placement) && !bindings.iter().any(has_failed) {
-            true => bindings.iter().filter(|one| is_unreported(one)).count(),
-            false => 0,
+        let unreported = match bindings.iter().any(has_failed) {
+            true => 0,
+            false => bindings.iter().filter(|one| is_unreported(one)).count(),
         };
         if let Some(mut memory) = self.memory.get_mut(&key)
             && let Some(pacing) = &mut memory.pacing

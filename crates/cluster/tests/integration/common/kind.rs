@@ -10,6 +10,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client};
 use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use windlass_cluster::cache::Similar;
 use windlass_cluster::{Cache, CacheOptions, Change, clock};
 
 use super::{LinesSender, Reply, Seen, lines, refusal, status};
@@ -219,6 +220,11 @@ pub struct Fixture {
 
 impl Fixture {
     pub fn start(kind: &Kind) -> Self {
+        Self::start_with(kind, None)
+    }
+
+    /// A packed cache, if `similar` is given.
+    pub fn start_with(kind: &Kind, similar: Option<Similar>) -> Self {
         let (tell, told) = unbounded_channel();
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<ConfigMap>| {
@@ -233,12 +239,11 @@ impl Fixture {
             ..CacheOptions::default()
         };
         let api = Api::all(kind.client());
-        let cache = Cache::start(
-            "test",
-            api,
-            watcher::Config::default().page_size(2),
-            options,
-        );
+        let config = watcher::Config::default().page_size(2);
+        let cache = match similar {
+            Some(similar) => Cache::start_packed("test", api, config, options, similar),
+            None => Cache::start("test", api, config, options),
+        };
         Self {
             kind: kind.clone(),
             cache,
