@@ -86,14 +86,19 @@ pub fn apply(server: &Server, path: &str, object: &Value) {
     assert!(!is_refused, "{path}: {answer}");
 }
 
+pub fn new_folder() -> PathBuf {
+    static MADE: AtomicU64 = AtomicU64::new(0);
+    let number = MADE.fetch_add(1, Ordering::Relaxed);
+    let name = format!("windlass-simulation-{}-{number}", std::process::id());
+    let folder = std::env::temp_dir().join(name);
+    std::fs::create_dir_all(&folder).unwrap();
+    folder
+}
+
 impl Template {
     /// Has the members join as anybody would.
     pub fn new() -> Self {
-        static MADE: AtomicU64 = AtomicU64::new(0);
-        let number = MADE.fetch_add(1, Ordering::Relaxed);
-        let name = format!("windlass-simulation-{}-{number}", std::process::id());
-        let folder = std::env::temp_dir().join(name);
-        std::fs::create_dir_all(&folder).unwrap();
+        let folder = new_folder();
         let made = folder.clone();
         // A thread of its own, as every simulation has.
         let servers = std::thread::spawn(move || runtime().block_on(join_all(&made)));

@@ -8,6 +8,7 @@
 
 mod apps;
 mod causes;
+mod costs;
 mod fleet;
 mod invariants;
 mod net;

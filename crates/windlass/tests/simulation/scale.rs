@@ -12,10 +12,11 @@ use windlass_cluster::simulated::{self, Process, Wire};
 use windlass_sim::{Server, text};
 
 use crate::apps::{placement, rolling};
-use crate::fleet::{HUB, address, apply, epoch, new_hub, new_member, runtime};
+use crate::fleet::{HUB, address, apply, epoch, new_folder, new_hub, new_member, runtime};
 use crate::invariants::condition;
 use crate::play::options;
 
+pub const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
 /// On how many clusters each app is.
 const EACH: usize = 100;
 /// How long anything may take, in virtual time.
@@ -71,28 +72,35 @@ fn now() -> Instant {
     Instant::now()
 }
 
+/// Begins a simulation. Returns a new folder with the kubeconfigs, a hub, and members that have joined it.
+pub async fn joined(
+    clusters: usize,
+    wire: impl Fn(&str, &Server) -> Wire,
+) -> (PathBuf, Server, Vec<Server>) {
+    let folder = new_folder();
+    simulated::begin(epoch(), 1, BTreeMap::new());
+    let hub = new_hub(&folder);
+    let mut wires = BTreeMap::from([(address(HUB), wire(HUB, &hub))]);
+    let names = Vec::from_iter((1..=clusters).map(|number| format!("member-{number}")));
+    let mut members = Vec::new();
+    for name in &names {
+        let member = new_member(name, &folder);
+        wires.insert(address(name), wire(name, &member));
+        members.push(member);
+    }
+    simulated::begin(epoch(), 1, wires);
+    for name in &names {
+        crate::fleet::join(name, &folder).await;
+    }
+    (folder, hub, members)
+}
+
 impl Bench {
     async fn new(clusters: usize) -> Self {
-        let folder = std::env::temp_dir().join(format!("windlass-scale-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        simulated::begin(epoch(), 1, BTreeMap::new());
-        let (hub, load) = (new_hub(&folder), Arc::new(Load::default()));
-        let mut wires = BTreeMap::from([(address(HUB), wire(HUB, &hub, &load))]);
-        let names: Vec<String> = (1..=clusters)
-            .map(|number| format!("member-{number}"))
-            .collect();
-        let mut members = Vec::new();
-        for name in &names {
-            let member = new_member(name, &folder);
-            wires.insert(address(name), wire(name, &member, &load));
-            members.push(member);
-        }
-        simulated::begin(epoch(), 1, wires);
-        for name in &names {
-            crate::fleet::join(name, &folder).await;
-        }
+        let load = Arc::new(Load::default());
+        let (folder, hub, members) =
+            joined(clusters, |name, server| wire(name, server, &load)).await;
         // Joining was this program's own work so far.
-        let load = Arc::clone(&load);
         *load.busy.lock().unwrap() = Duration::ZERO;
         load.hub.store(0, Ordering::Relaxed);
         load.members.store(0, Ordering::Relaxed);
@@ -141,19 +149,22 @@ impl Bench {
         );
         (self.begun, self.own) = (now(), Duration::ZERO);
     }
-
-    fn write(&self, app: &str, version: u64) {
-        let config = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "app" },
-            "data": { "version": version.to_string() } });
-        apply(
-            &self.hub,
-            &format!("/api/v1/namespaces/{app}/configmaps/app"),
-            &config,
-        );
-    }
 }
 
-fn start(kubeconfig: &Path) -> Process {
+/// Writes a version of an app: a Namespace with one ConfigMap.
+pub fn write(hub: &Server, app: &str, version: u64) {
+    let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": app } });
+    apply(hub, &format!("/api/v1/namespaces/{app}"), &namespace);
+    let config = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "app" },
+        "data": { "version": version.to_string() } });
+    apply(
+        hub,
+        &format!("/api/v1/namespaces/{app}/configmaps/app"),
+        &config,
+    );
+}
+
+pub fn start(kubeconfig: &Path) -> Process {
     let process = Process::default();
     drop(process.run(windlass_hub::run(
         options(kubeconfig),
@@ -167,7 +178,7 @@ fn all(hub: &Server, resource: &str, count: usize, is_so: impl Fn(&Value) -> boo
     objects.len() == count && objects.iter().all(|object| is_so(object))
 }
 
-fn is_available(placement: &Value, index: &str) -> bool {
+pub fn is_available(placement: &Value, index: &str) -> bool {
     text(placement, "/status/observedResourceIndex") == index
         && condition(&placement["status"], "ClusterResourcePlacementAvailable") == "True"
 }
@@ -179,16 +190,15 @@ pub fn run(clusters: usize, placements: usize) {
             "| what | time | hub's CPU | requests to the hub's API server | to members | memory |"
         );
         println!("|---|---|---|---|---|---|");
-        const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
         let mut bench = Bench::new(clusters).await;
-        let joined = |cluster: &Value| condition(&cluster["status"], "Joined") == "True";
+        let has_joined = |cluster: &Value| condition(&cluster["status"], "Joined") == "True";
         bench
             .until(&format!("{clusters} clusters join"), |hub| {
                 all(
                     hub,
                     "memberclusters.cluster.kubernetes-fleet.io",
                     clusters,
-                    joined,
+                    has_joined,
                 )
             })
             .await;
@@ -196,10 +206,7 @@ pub fn run(clusters: usize, placements: usize) {
         let policy = json!({ "placementType": "PickN", "numberOfClusters": each });
         for number in 1..=placements {
             let app = format!("app-{number}");
-            let namespace =
-                json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": app } });
-            apply(&bench.hub, &format!("/api/v1/namespaces/{app}"), &namespace);
-            bench.write(&app, 1);
+            write(&bench.hub, &app, 1);
             placement(&bench.hub, &app, &policy, &rolling(&json!("20%")));
         }
         bench
@@ -212,7 +219,7 @@ pub fn run(clusters: usize, placements: usize) {
                 },
             )
             .await;
-        bench.write("app-1", 2);
+        write(&bench.hub, "app-1", 2);
         bench
             .until("one app changes", |hub| {
                 hub.objects(PLACEMENTS)
@@ -225,7 +232,7 @@ pub fn run(clusters: usize, placements: usize) {
         bench.tell("a minute at rest", started);
         bench.process.kill();
         bench.process = start(&bench.folder.join(HUB));
-        bench.write("app-2", 2);
+        write(&bench.hub, "app-2", 2);
         bench
             .until("the hub restarts, and another app changes", |hub| {
                 let is_done = |placement: &std::sync::Arc<Value>| is_available(placement, "1");

@@ -1,0 +1,218 @@
+//! The requests and bytes that push mode costs. Times are virtual, so they don't depend on the machine.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use http::{Method, Request};
+use serde_json::json;
+use windlass_cluster::clock;
+use windlass_cluster::simulated::{Process, Wire};
+use windlass_sim::{Server, text};
+
+use crate::alone;
+use crate::apps::{placement, rolling};
+use crate::fleet::HUB;
+use crate::invariants::condition;
+use crate::scale::{PLACEMENTS, is_available, joined, start, write};
+
+const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
+/// Each request to a member takes this long.
+const DELAY: Duration = Duration::from_millis(100);
+/// The number of clusters that each app is on.
+const EACH: usize = 10;
+
+struct Sent {
+    server: String,
+    method: Method,
+    path: String,
+    bytes: usize,
+}
+
+impl Sent {
+    /// Whether the hub sends this regularly, whatever happens.
+    fn is_periodic(&self) -> bool {
+        let parts = ["/leases", "/memberclusters", "/version"];
+        parts.iter().any(|part| self.path.contains(part))
+    }
+}
+
+type Log = Arc<Mutex<Vec<Sent>>>;
+
+fn wire(name: &str, server: &Server, log: &Log) -> Wire {
+    let (name, server, log) = (name.to_owned(), server.clone(), Arc::clone(log));
+    Arc::new(move |request| {
+        let (name, server, log) = (name.clone(), server.clone(), Arc::clone(&log));
+        Box::pin(async move {
+            let (head, body) = request.into_parts();
+            let body = body.collect_bytes().await?;
+            if name != HUB {
+                clock::sleep(DELAY).await;
+            }
+            log.lock().unwrap().push(Sent {
+                server: name,
+                method: head.method.clone(),
+                path: head.uri.path().to_owned(),
+                bytes: body.len(),
+            });
+            server
+                .exchange(Request::from_parts(head, body.into()))
+                .await
+        })
+    })
+}
+
+/// A fleet at rest, with apps on its first members.
+struct Fleet {
+    folder: PathBuf,
+    hub: Server,
+    members: Vec<Server>,
+    log: Log,
+    process: Process,
+}
+
+impl Drop for Fleet {
+    fn drop(&mut self) {
+        drop(std::fs::remove_dir_all(&self.folder));
+    }
+}
+
+impl Fleet {
+    async fn new(clusters: usize, apps: usize) -> Self {
+        let log = Log::default();
+        let (folder, hub, members) =
+            joined(clusters, |name, server| wire(name, server, &log)).await;
+        let names = Vec::from_iter((1..=EACH).map(|number| format!("member-{number}")));
+        let policy = json!({ "placementType": "PickFixed", "clusterNames": names });
+        let fleet = Self {
+            process: start(&folder.join(HUB)),
+            folder,
+            hub,
+            members,
+            log,
+        };
+        for number in 1..=apps {
+            let app = format!("app-{number}");
+            write(&fleet.hub, &app, 0);
+            placement(&fleet.hub, &app, &policy, &rolling(&json!("100%")));
+        }
+        fleet.requests_within(120).await;
+        let placements = fleet.hub.objects(PLACEMENTS);
+        assert!(placements.iter().all(|one| is_available(one, "0")));
+        fleet
+    }
+
+    async fn requests_within(&self, seconds: u64) -> Vec<Sent> {
+        self.log.lock().unwrap().clear();
+        clock::sleep(Duration::from_secs(seconds)).await;
+        std::mem::take(&mut *self.log.lock().unwrap())
+    }
+
+    /// Changes the first app. Returns how long it takes until so many clusters have that version.
+    async fn roll_out(&self, version: u64, clusters: usize) -> Duration {
+        let (begun, snapshot) = (clock::monotonic(), format!("app-1-{version}-snapshot"));
+        write(&self.hub, "app-1", version);
+        loop {
+            let bindings = self.hub.objects(BINDINGS);
+            let done = bindings.iter().filter(|binding| {
+                text(binding, "/status/observedResourceSnapshotName") == snapshot
+                    && condition(&binding["status"], "Available") == "True"
+            });
+            let took = clock::monotonic() - begun;
+            if done.count() >= clusters {
+                return took;
+            }
+            assert!(took.as_secs() < 60, "version {version} does not arrive");
+            clock::sleep(Duration::from_millis(10)).await;
+        }
+    }
+}
+
+/// Measures something on a new fleet.
+fn on_fleet<T: Send + 'static>(
+    clusters: usize,
+    apps: usize,
+    measure: impl AsyncFnOnce(&mut Fleet) -> T + Send + 'static,
+) -> T {
+    alone(async move || Ok(measure(&mut Fleet::new(clusters, apps).await).await)).unwrap()
+}
+
+fn count_by_server<'a>(requests: impl Iterator<Item = &'a Sent>) -> BTreeMap<&'a str, usize> {
+    let mut counts = BTreeMap::new();
+    requests.for_each(|sent| *counts.entry(&*sent.server).or_default() += 1);
+    counts
+}
+
+#[test]
+fn a_change_costs_the_same_with_more_clusters_and_placements() {
+    let [small, large] = [(EACH, 1), (3 * EACH, 8)].map(|(clusters, apps)| {
+        let mut requests = on_fleet(clusters, apps, async |fleet| {
+            write(&fleet.hub, "app-1", 1);
+            fleet.requests_within(30).await
+        });
+        requests.retain(|sent| !sent.is_periodic());
+        requests
+    });
+    let counts = count_by_server(large.iter());
+    assert_eq!(counts, count_by_server(small.iter()));
+    assert_eq!(counts.len(), 1 + EACH, "{counts:?}");
+    for (server, count) in counts {
+        match server {
+            // Each binding and its status; the rest is for the placement.
+            HUB => assert!((2 * EACH..2 * EACH + 12).contains(&count), "{count}"),
+            _ => assert_eq!(count, 2, "{server}: the ConfigMap and the AppliedWork"),
+        }
+    }
+    let bytes = |requests: &[Sent]| requests.iter().map(|sent| sent.bytes).sum::<usize>();
+    let (small, large) = (bytes(&small), bytes(&large));
+    assert!(large <= small * 102 / 100, "{small} and {large} bytes");
+    assert!(large / EACH < 12_000, "{large} bytes");
+}
+
+#[test]
+fn a_restart_writes_nothing_and_reads_members_by_kind() {
+    let [few, many] = [1, 8].map(|apps| {
+        let mut requests = on_fleet(EACH, apps, async |fleet| {
+            fleet.process.kill();
+            fleet.process = start(&fleet.folder.join(HUB));
+            fleet.requests_within(60).await
+        });
+        requests.retain(|sent| !sent.is_periodic());
+        // Heartbeats and the Lease are written regularly anyway.
+        let write = requests.iter().find(|sent| sent.method != Method::GET);
+        assert_eq!(write.map(|sent| &sent.path), None);
+        requests.retain(|sent| sent.server != HUB);
+        requests
+    });
+    let counts = count_by_server(many.iter());
+    assert_eq!(counts, count_by_server(few.iter()));
+    assert_eq!(counts.len(), EACH);
+    assert!(counts.values().all(|count| *count <= 14), "{counts:?}");
+}
+
+#[test]
+fn a_fleet_at_rest_costs_only_probes_and_heartbeats() {
+    let requests = on_fleet(EACH, 4, async |fleet| fleet.requests_within(120).await);
+    let other = requests.iter().find(|sent| !sent.is_periodic());
+    assert_eq!(other.map(|sent| &sent.path), None);
+    let probes = count_by_server(requests.iter().filter(|sent| sent.server != HUB));
+    assert_eq!(probes.len(), EACH);
+    assert!(probes.values().all(|count| *count <= 8), "{probes:?}");
+    let heartbeats = requests
+        .iter()
+        .filter(|sent| sent.path.ends_with("/status"));
+    assert!(heartbeats.count() <= 2 * EACH);
+}
+
+#[test]
+fn a_member_that_hangs_does_not_delay_the_others() {
+    let (without, with) = on_fleet(EACH, 2, async |fleet| {
+        let without = fleet.roll_out(1, EACH).await;
+        fleet.members[0].set_frozen(true);
+        fleet.requests_within(30).await;
+        (without, fleet.roll_out(2, EACH - 1).await)
+    });
+    assert!(without >= 2 * DELAY, "{without:?}");
+    assert!(with <= without.mul_f64(1.1), "{with:?} against {without:?}");
+}
