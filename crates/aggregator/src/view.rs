@@ -229,7 +229,7 @@ impl StatusForm {
     }
 }
 
-/// Up to this number of clusters, details give way to the entries of other clusters.
+/// Up to this number of clusters, listing every cluster takes precedence over the details of any one.
 pub(crate) const ALWAYS_LISTED: usize = 4_000;
 
 /// Maximum size of the status.

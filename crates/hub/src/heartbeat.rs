@@ -184,7 +184,7 @@ impl KnownSince {
     }
 }
 
-/// Shortens a long wait for a probe so that it ends at a whole even second of the process' uptime. Waking the process
+/// Shortens a long wait for a probe so that it ends when the uptime is a multiple of two seconds. Waking the process
 /// costs more than a probe, so the probes of a large fleet are sent in batches.
 pub(crate) fn batched(wait: Duration, uptime: Duration) -> Duration {
     const BATCH: u64 = 2;

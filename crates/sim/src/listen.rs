@@ -47,7 +47,7 @@ impl Certificate {
     /// When the process has no TLS implementation.
     pub fn new() -> io::Result<Self> {
         let names = vec![Ipv4Addr::LOCALHOST.to_string(), "localhost".to_owned()];
-        // A curve that real clusters use. The library's default, P-384, makes each handshake ten times as expensive.
+        // A curve that real clusters use. The library's default, P-384, makes each handshake much more expensive.
         let signing_key =
             KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(io::Error::other)?;
         let cert =

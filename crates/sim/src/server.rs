@@ -244,7 +244,7 @@ impl Server {
         self.shared.frozen.set(is_frozen);
     }
 
-    /// Delays each request that arrives over the network, as a long way would.
+    /// Delays each request that arrives over the network, to simulate a distant cluster.
     pub fn set_delay(&self, delay: std::time::Duration) {
         *self.shared.delay.lock() = delay;
     }

@@ -210,7 +210,7 @@ impl Observer {
         }
     }
 
-    /// When a whole fleet joins, an event per cluster would add a sixth to the writes, and tell nobody anything.
+    /// When a whole fleet joins, an event per cluster would add a sixth to the writes. The log has every join.
     fn has_room_for_join(&self) -> bool {
         let (mut joins, now) = (self.joins.lock(), clock::monotonic());
         joins.retain(|at| now.saturating_duration_since(*at) < Duration::from_secs(60));
