@@ -22,6 +22,7 @@ use reqwest::{
 };
 use tokio::time::timeout_at;
 use url::Url;
+use windlass_api::backoff;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::proxy::Proxies;
 
@@ -159,13 +160,12 @@ impl Http {
         O: Future<Output = Result<T, Failure>>,
     {
         let mut earlier = None;
-        let mut pause = self.pause;
-        for _ in 1..TRIES {
+        for retry in 0..TRIES - 1 {
             let failure = match attempt().await {
                 Ok(done) => return Ok(done),
                 Err(failure) => failure,
             };
-            let wait = clock::jitter(pause, 0.2);
+            let wait = clock::jitter(backoff::delay(self.pause, retry, Duration::MAX), 0.2);
             let again = clock::monotonic() + wait;
             if failure.fault().is_some()
                 || failure.retry_after().is_some()
@@ -175,7 +175,6 @@ impl Http {
             }
             earlier = Some(failure);
             clock::sleep_until(again).await;
-            pause *= 2;
         }
         attempt()
             .await

@@ -146,8 +146,7 @@ fn whole(at: Timestamp) -> Time {
 /// 5 s, 10 s, and so on up to 2 min, and up to a tenth more or less; at least what a server asked for, up to
 /// 10 min.
 fn delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration {
-    let doublings = failures.clamp(1, 10) - 1;
-    let grown = (FIRST * (1 << doublings)).min(LONGEST);
+    let grown = schedule::after_failures(FIRST, failures, LONGEST);
     let asked = asked.map_or(SignedDuration::ZERO, |asked| {
         SignedDuration::try_from(asked).map_or(MAX_RETRY_AFTER, |asked| asked.min(MAX_RETRY_AFTER))
     });

@@ -5,6 +5,7 @@
 //! together do not stay together; it is a number from −1 to 1, that means up to a tenth.
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_api::backoff;
 use windlass_status::{conditions, duration};
 
 /// How often a repository is read unless its spec says otherwise.
@@ -41,9 +42,18 @@ pub fn cap(interval: SignedDuration) -> SignedDuration {
 /// The distance to the next attempt after so many failures in a row, without jitter.
 #[must_use]
 pub fn delay(interval: SignedDuration, failures: i32) -> SignedDuration {
-    let doublings = failures.clamp(1, MAX_FAILURES) - 1;
-    let grown = interval.checked_mul(1 << doublings);
-    grown.map_or(cap(interval), |grown| grown.min(cap(interval)))
+    after_failures(interval, failures.min(MAX_FAILURES), cap(interval))
+}
+
+/// [`backoff::delay`] for the types that a status uses.
+pub(crate) fn after_failures(
+    first: SignedDuration,
+    failures: i32,
+    longest: SignedDuration,
+) -> SignedDuration {
+    let retries = failures.max(1).unsigned_abs() - 1;
+    let delay = backoff::delay(first.unsigned_abs(), retries, longest.unsigned_abs());
+    SignedDuration::try_from(delay).unwrap_or(longest)
 }
 
 /// The longest distance with all the jitter there is. None that [`next`] gives is longer.

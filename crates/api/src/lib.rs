@@ -16,6 +16,8 @@
 )]
 
 pub mod addon;
+#[doc(hidden)]
+pub mod backoff;
 pub mod binding;
 pub mod cause;
 mod cel;

@@ -103,9 +103,8 @@ struct Failures {
 
 impl Failures {
     fn backoff(&self, now: Instant) -> Duration {
-        let doubled = BASE_DELAY.saturating_mul(1 << self.count.min(16));
         let part = now.saturating_duration_since(self.since) / PART;
-        doubled.min(part.clamp(DOUBLES_UNTIL, MAX_DELAY))
+        windlass_api::backoff::delay(BASE_DELAY, self.count, part.clamp(DOUBLES_UNTIL, MAX_DELAY))
     }
 }
 

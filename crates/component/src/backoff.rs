@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use windlass_api::backoff;
+
 use crate::status::Reason;
 
 /// The backoff state of one component.
@@ -32,8 +34,9 @@ impl Backoff {
         }
         self.calls = self.calls.saturating_add(1);
         match self.calls {
-            call @ 1..=5 => Duration::from_millis(50 << (call - 1)),
-            6..=20 => Duration::from_secs(1),
+            call @ 1..=20 => {
+                backoff::delay(Duration::from_millis(50), call - 1, Duration::from_secs(1))
+            }
             21..=50 => Duration::from_secs(2),
             _ => Duration::from_secs(10),
         }

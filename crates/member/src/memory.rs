@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
 use windlass_render::differences::FieldDiffs;
 use windlass_render::manifest::{ManifestId, Problem};
@@ -315,9 +316,7 @@ impl State {
 }
 
 fn pause(count: u32) -> Duration {
-    FIRST_PAUSE
-        .saturating_mul(1 << count.saturating_sub(1).min(6))
-        .min(LONGEST_PAUSE)
+    backoff::delay(FIRST_PAUSE, count.saturating_sub(1), LONGEST_PAUSE)
 }
 
 #[cfg(test)]

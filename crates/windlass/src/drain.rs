@@ -18,7 +18,7 @@ use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
-use windlass_api::{Condition, ObjectKey, labels, names};
+use windlass_api::{Condition, ObjectKey, backoff, labels, names};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
@@ -223,7 +223,7 @@ impl Drain {
             self.insist(&doing, || self.ask(item)).await?;
         }
         let mut reported: BTreeMap<&str, Step> = BTreeMap::new();
-        let mut pause = PERIOD;
+        let mut idle_rounds = 0;
         loop {
             let mut has_changed = false;
             for item in items {
@@ -261,11 +261,8 @@ impl Drain {
             if clock::monotonic() >= self.until {
                 return Err(self.out_of_time(&left, &reported));
             }
-            pause = if has_changed {
-                PERIOD
-            } else {
-                (pause * 2).min(LONGEST_PERIOD)
-            };
+            idle_rounds = if has_changed { 0 } else { idle_rounds + 1 };
+            let pause = backoff::delay(PERIOD, idle_rounds, LONGEST_PERIOD);
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
         let failed = |item: &Item| match reported.get(item.placement.as_str()) {

@@ -13,8 +13,8 @@ use kube::Client;
 use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
-use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -142,7 +142,7 @@ async fn until_settled(
         None,
     )
     .await?;
-    let mut delay = RECHECK.0;
+    let mut rechecks = 0;
     loop {
         changes.mark_unchanged();
         let placement = follow::current(&cache, key)?
@@ -155,7 +155,8 @@ async fn until_settled(
             || !terms.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = terms.filter.filter(|_| may_be_done) {
             found = confirmed(hub, &placement, (filter, terms.tolerance), found).await?;
-            (pause, delay) = (delay, (delay * 2).min(RECHECK.1));
+            pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
+            rechecks += 1;
         }
         if needs_attention(&found) && found.message != last.message {
             eprintln!("{}: {}", status::text(key), line(&found.message));

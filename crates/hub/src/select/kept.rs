@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use windlass_api::ObjectKey;
 use windlass_api::placement::ResourceSelectorTerm;
+use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::{self, Instant};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
@@ -164,8 +164,7 @@ fn pause(failures: u32, retry: bool) -> Duration {
     if !retry {
         return REFUSED_RETRY;
     }
-    let doubled = FIRST_RETRY.saturating_mul(1 << failures.min(16));
-    clock::jitter(doubled.min(REFUSED_RETRY), 0.2)
+    clock::jitter(backoff::delay(FIRST_RETRY, failures, REFUSED_RETRY), 0.2)
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use kube::core::{ApiResource, GroupVersionKind};
 use kube::runtime::watcher;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
-use windlass_api::ObjectKey;
+use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::local::CERTIFICATE;
@@ -250,8 +250,8 @@ impl Watch {
 /// Reports once if the first list fails, and when it is complete. A cache does not report its failures, so this
 /// checks it until one of the two is known.
 async fn monitor_first_list(cache: &Cache<Meta>, notify: impl Fn()) {
-    let mut pause = MIN_CHECK_INTERVAL;
-    loop {
+    for checks in 0.. {
+        let pause = backoff::delay(MIN_CHECK_INTERVAL, checks, MAX_CHECK_INTERVAL);
         tokio::select! {
             biased;
             () = cache.wait_synced() => break,
@@ -262,7 +262,6 @@ async fn monitor_first_list(cache: &Cache<Meta>, notify: impl Fn()) {
             cache.wait_synced().await;
             break;
         }
-        pause = MAX_CHECK_INTERVAL.min(pause * 2);
     }
     notify();
 }

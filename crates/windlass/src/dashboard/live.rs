@@ -11,6 +11,7 @@ use futures::{FutureExt, Stream, stream};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
+use windlass_api::backoff;
 use windlass_cluster::clock::{self, Instant};
 use windlass_hub::ApiFilter;
 
@@ -249,7 +250,8 @@ impl OpenPage {
         };
         self.version = version;
         let repeats = (1..=REPEATS).contains(&self.failures);
-        self.retry_at = repeats.then(|| now + RETRY * 2_u32.pow(self.failures - 1));
+        self.retry_at =
+            repeats.then(|| now + backoff::delay(RETRY, self.failures - 1, Duration::MAX));
         content
     }
 }

@@ -15,9 +15,9 @@ use k8s_openapi::api::core::v1::Event;
 use kube::api::ListParams;
 use kube::core::Request;
 use kube::{Api, Client};
-use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache};
 use windlass_hub::FIELD_MANAGER;
@@ -391,8 +391,8 @@ impl Check {
 
     /// When to repeat this check if it has failed.
     fn retry_at(&self) -> Option<Instant> {
-        let doublings = self.refusals.saturating_sub(1);
-        (self.refusals <= REPEATS).then(|| self.at + RETRY * 2_u32.pow(doublings))
+        let pause = backoff::delay(RETRY, self.refusals.saturating_sub(1), Duration::MAX);
+        (self.refusals <= REPEATS).then(|| self.at + pause)
     }
 }
 
