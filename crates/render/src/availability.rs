@@ -1,12 +1,12 @@
-//! Whether an object on a member is available.
+//! Decides whether an object on a member cluster is available.
 //!
-//! | the object | available |
+//! | object | available |
 //! |---|---|
-//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are, and its strategy updates no more |
+//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are available and none is due for an update |
 //! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
-//! | a custom resource whose own status counts ([`health::is_tracked`]), Current | yes; marked if its spec requests that nothing runs |
-//! | InProgress, or being deleted | not yet |
-//! | Failed | no, it failed |
+//! | a tracked custom resource ([`health::is_tracked`]) that is Current | yes; marked if it is scaled to zero |
+//! | a tracked custom resource that is InProgress or being deleted | not yet |
+//! | a tracked custom resource that is Failed | no, it failed |
 //! | anything else, including an unreadable status | can't be tracked |
 //!
 //! # Pods that the cluster rejects
@@ -35,15 +35,15 @@ use crate::manifest::ManifestId;
 /// The availability of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Availability {
-    /// It is available.
+    /// The object is available.
     Available,
-    /// It is available although nothing runs, because its spec requests that.
+    /// The object counts as available because its spec scales it to zero.
     ScaledToZero,
-    /// Unknown. It counts as available after a while.
+    /// Availability can't be tracked. The object counts as available after a delay.
     NotTrackable,
-    /// Not yet available, with the reason.
+    /// The object is not available yet, for this reason.
     NotYet(String),
-    /// Its own status reports that it failed.
+    /// The object's status reports this failure.
     Failed(String),
 }
 
@@ -69,8 +69,8 @@ const DATA: [(&str, &str); 18] = [
     ("scheduling.k8s.io", "PriorityClass"),
 ];
 
-/// Determines the availability of a live object: see the table of the module. Of kinds with rules, only version v1 is
-/// tracked. Custom resources are tracked in any version.
+/// Determines the availability of a live object. Built-in kinds are tracked only in version v1, custom resources in any
+/// version.
 #[must_use]
 pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     if health::is_custom(&id.group) {
@@ -93,7 +93,7 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     }
 }
 
-/// The parts of a custom resource that determine its health. The rest may be large.
+/// Copies only the fields that determine a custom resource's health, because the whole object may be large.
 fn statement(id: &ManifestId, live: &DynamicObject) -> Value {
     let metadata = &live.metadata;
     let mut summary = json!({
@@ -127,18 +127,18 @@ fn custom(summary: &Value) -> Availability {
         Status::Current => Availability::Available,
         Status::Failed => Availability::Failed(health.why()),
         Status::InProgress | Status::Terminating => Availability::NotYet(health.why()),
-        // Nobody would fix it, and a rollout would wait forever.
+        // Waiting for an unreadable status would block the rollout forever.
         Status::Unknown => Availability::NotTrackable,
     }
 }
 
-/// For kinds whose status does not contain the reason. The text is always the same, so it causes no extra events.
+/// The hint for kinds whose status does not say why Pods are missing. It is constant, so it causes no extra events.
 const EVENTS: &str = "; if Pods are missing, check the object's events on the cluster";
 
 /// Maximum length of a reported reason, in bytes. PodSecurity uses about 500 for one container.
 pub const WHY_LIMIT: usize = 1024;
 
-/// Why the cluster rejects Pods, if the object's status contains that.
+/// Returns why the cluster rejects the workload's Pods, from its ReplicaFailure condition.
 pub(crate) fn refused(live: &DynamicObject) -> Option<String> {
     let failure = condition(live, "ReplicaFailure").filter(|found| found["status"] == "True")?;
     let text = |field: &str| failure[field].as_str().filter(|text| !text.is_empty());
@@ -197,7 +197,7 @@ fn deployment(live: &DynamicObject) -> Availability {
     })
 }
 
-/// KubeFleet's rules don't track it, but a ReplicaSet that can't create its Pods is reported.
+/// KubeFleet does not track ReplicaSets. Report only those that can't create their Pods.
 fn replica_set(live: &DynamicObject) -> Availability {
     refused(live).map_or(Availability::NotTrackable, Availability::NotYet)
 }
@@ -207,7 +207,8 @@ pub(crate) fn updates_on_delete(live: &DynamicObject) -> bool {
     live.data["spec"]["updateStrategy"]["type"] == "OnDelete"
 }
 
-/// Whether a StatefulSet or DaemonSet has Pods of an earlier version. Its strategy may leave them while it is available.
+/// Whether a StatefulSet or DaemonSet still has Pods of an earlier version. With OnDelete or a partition, this can be
+/// true for an available workload.
 #[must_use]
 pub fn has_earlier_pods(id: &ManifestId, live: &DynamicObject) -> bool {
     let (all, updated) = match (id.group.as_str(), id.kind.as_str()) {
@@ -258,7 +259,7 @@ fn daemon_set(live: &DynamicObject) -> Availability {
     pods(available, wanted, "pod", is_settled)
 }
 
-/// `is_settled`: the workload's strategy has no more Pods to update.
+/// `is_settled` means that the update strategy has no more Pods to update.
 fn pods(available: i64, wanted: i64, noun: &str, is_settled: bool) -> Availability {
     verdict(available == wanted && is_settled, || {
         let update = if is_settled {
@@ -307,7 +308,7 @@ pub(crate) fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a 
     list.iter().find(|condition| condition["type"] == type_)
 }
 
-/// Whether an object's condition of that type is True.
+/// Whether the object has a condition of this type with status True.
 #[must_use]
 pub fn holds(live: &DynamicObject, type_: &str) -> bool {
     condition(live, type_).is_some_and(|condition| condition["status"] == "True")
@@ -335,7 +336,7 @@ fn disruption_budget(live: &DynamicObject) -> Availability {
     verdict(consistent, || "its status is not up to date yet".to_owned())
 }
 
-/// KubeFleet's rules don't track it, but a failed Job is reported.
+/// KubeFleet does not track Jobs. Report only those that have failed.
 fn job(live: &DynamicObject) -> Availability {
     match condition(live, "Failed").filter(|condition| condition["status"] == "True") {
         Some(condition) => Availability::Failed(cut(condition["message"]

@@ -7,7 +7,7 @@ fn judge(id: &ManifestId, live: &Value) -> Availability {
 }
 
 #[test]
-fn deployments() {
+fn deployment_is_available_when_all_replicas_are_updated_and_available() {
     let live = |observed: i64, available: i64, updated: i64, unavailable: i64| {
         json!({"metadata": {"generation": 2}, "spec": {"replicas": 3},
                "status": {"observedGeneration": observed, "availableReplicas": available,
@@ -29,9 +29,9 @@ fn deployments() {
     }
 }
 
-/// The status on a cluster that rejects Pods, as written by Kubernetes 1.34.
+/// The statuses are those that Kubernetes 1.34 writes when it rejects Pods.
 #[test]
-fn refused_pods() {
+fn unavailable_workload_reports_why_its_pods_are_rejected() {
     let security = "pods \"web-6d4cf56db6-7xk2p\" is forbidden: violates PodSecurity \"restricted:latest\": \
         allowPrivilegeEscalation != false (container \"web\" must set securityContext.allowPrivilegeEscalation=false)";
     let quota = "pods \"web-6d4cf56db6-fj9qz\" is forbidden: exceeded quota: q, requested: pods=1, used: pods=1, limited: pods=1";
@@ -108,7 +108,7 @@ fn refused_pods() {
         let expected = expected.map(Availability::NotYet);
         assert_eq!(Some(judge(&id("apps", kind), &live)), expected, "{live}");
     }
-    // Objects without such a report are not waited for.
+    // These objects report no rejection, so they don't block a rollout.
     let claim = json!({"metadata": {}, "spec": {"accessModes": ["ReadWriteOnce"]}, "status": {"phase": "Pending"}});
     let job = json!({"metadata": {"generation": 1}, "status": {"startTime": "2026-01-01T00:00:00Z", "active": 0,
                      "ready": 0, "terminating": 0, "uncountedTerminatedPods": {}}});
@@ -121,7 +121,7 @@ fn refused_pods() {
     }
 }
 
-/// A custom resource of generation 2 with these conditions: type, status, reason, message.
+/// Builds a custom resource of generation 2. Each condition is (type, status, reason, message).
 fn says(list: &[(&str, &str, &str, &str)]) -> Value {
     let conditions: Vec<Value> = list
         .iter()
@@ -139,7 +139,7 @@ fn changed(mut object: Value, pointer: &str, value: Value) -> Value {
 }
 
 #[test]
-fn custom_resources() {
+fn custom_resource_availability_follows_its_conditions() {
     use Availability::{Available, Failed, NotTrackable, NotYet, ScaledToZero};
     let not_yet = |why: &str| NotYet(why.to_owned());
     let failed = |why: &str| Failed(why.to_owned());
@@ -300,7 +300,7 @@ fn custom_resources() {
 }
 
 #[test]
-fn the_rest() {
+fn services_crds_and_jobs_have_their_own_availability_rules() {
     use Availability::{Available, NotTrackable};
     let established = json!({"status": {"conditions": [
         {"type": "Established", "status": "True"}, {"type": "NamesAccepted", "status": "True"}]}});
@@ -367,10 +367,10 @@ fn the_rest() {
 }
 
 #[test]
-fn a_stateful_set_is_available_when_its_strategy_has_nothing_left_to_do() {
+fn stateful_set_availability_respects_partition_and_on_delete() {
     let on_delete = json!({"type": "OnDelete"});
     let partition = |at: i64| json!({"type": "RollingUpdate", "rollingUpdate": {"partition": at}});
-    // Of three replicas. The controller keeps the old currentRevision in all of these cases.
+    // The StatefulSet has three replicas. The controller keeps the old currentRevision in all of these cases.
     for (strategy, observed, available, updated, expected) in [
         (on_delete.clone(), 2, 3, 0, true),
         (on_delete.clone(), 2, 3, 1, true),
@@ -403,7 +403,7 @@ fn a_stateful_set_is_available_when_its_strategy_has_nothing_left_to_do() {
 }
 
 #[test]
-fn a_daemon_set_is_available_when_its_strategy_has_nothing_left_to_do() {
+fn on_delete_daemon_set_is_available_with_outdated_pods() {
     let not_yet = |why: &str| Availability::NotYet(format!("{why}{EVENTS}"));
     let updating = "2 of 2 pods are available, and its update is in progress";
     for (strategy, available, updated, expected) in [

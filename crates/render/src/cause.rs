@@ -1,12 +1,12 @@
-//! Why a workload is not available, according to its newest Pods and their events (docs/failure-causes.md).
+//! Finds out why a workload is not available, from its newest Pods and their events (docs/failure-causes.md).
 //!
 //! ```text
 //!  live object ──▶ Workload ──┐
 //!  lists ────────▶ Evidence ──┴──diagnose──▶ Finding
 //! ```
 //!
-//! A finding's text leaves out what differs between Pods, restarts and clusters. So it stays the same for as long as
-//! the problem does.
+//! A finding's text omits details that differ between Pods, restarts and clusters, so it stays the same while the
+//! problem lasts.
 
 mod container;
 mod context;
@@ -28,32 +28,32 @@ pub use self::evidence::{Evidence, Source};
 pub use self::workload::{State, Workload};
 use crate::manifest::ManifestId;
 
-/// A cause, and its description.
+/// The reason why a workload is not available.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The cause.
+    /// The category of the problem.
     pub cause: Cause,
-    /// A sentence without its subject, which is the object: `can't pull image "web:3" (ImagePullBackOff)`.
+    /// The description, which follows the object's name in a message: `can't pull image "web:3" (ImagePullBackOff)`.
     pub text: String,
 }
 
 impl Finding {
-    /// A finding with this text.
+    /// Creates a finding.
     #[must_use]
     pub fn new(cause: Cause, text: impl Into<String>) -> Self {
         let text = text.into();
         Self { cause, text }
     }
 
-    /// The finding for an object that reports its own failure.
+    /// Creates the finding for an object whose status reports a failure.
     #[must_use]
     pub fn failed(why: &str) -> Self {
         let text = format!("has failed: {}", wording::line(why));
         Self::new(Cause::ObjectFailed, text)
     }
 
-    /// Whether containers run between their failures, so that the workload may look healthy for a moment.
+    /// Whether containers run between failures, so that the workload may briefly look healthy.
     #[must_use]
     pub fn is_intermittent(&self) -> bool {
         matches!(
@@ -67,16 +67,16 @@ impl Finding {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Diagnosis {
-    /// This process has not checked the workload yet. An earlier one may have reported a cause.
+    /// This process has not checked the workload yet. An earlier hub process may have reported a cause.
     Unchecked,
-    /// The cause.
+    /// The hub has found the cause.
     Found(Finding),
-    /// The hub has found no cause, and has no right to list these objects.
+    /// The hub has found no cause, and lacks permission to list this kind.
     Denied(Source),
 }
 
 impl Diagnosis {
-    /// The finding, if there is one.
+    /// Returns the finding if the hub has found the cause.
     #[must_use]
     pub const fn finding(&self) -> Option<&Finding> {
         match self {
@@ -89,8 +89,8 @@ impl Diagnosis {
 /// The diagnoses of a binding's workloads. A workload that is healthy or is starting normally has none.
 pub type Diagnoses = BTreeMap<ManifestId, Diagnosis>;
 
-/// Finds out why a workload is not available. If its Pods have several problems, the one that comes first in a Pod's
-/// life counts. `previous` is the last finding for the same generation of the workload.
+/// Finds out why a workload is not available. If its Pods have several problems, reports the earliest one in the Pod
+/// lifecycle. `previous` is the last finding for the same generation of the workload.
 #[must_use]
 pub fn diagnose(
     workload: &Workload,
@@ -135,7 +135,7 @@ pub fn diagnose(
     }
 }
 
-/// Whether events can add anything to a diagnosis that was made without them.
+/// Whether listing events could improve a diagnosis that was made without them.
 #[must_use]
 pub fn needs_events(diagnosis: Option<&Diagnosis>) -> bool {
     match diagnosis {
@@ -148,8 +148,8 @@ pub fn needs_events(diagnosis: Option<&Diagnosis>) -> bool {
     }
 }
 
-/// Why the workload's controller can't create Pods. An event outlives its problem, so it counts only while Pods are
-/// missing, and until the next Pod is created.
+/// Finds out why the workload's controller can't create Pods. Events outlast the problem, so an event is used only if
+/// Pods are missing and no Pod was created after it.
 fn rejection(workload: &Workload, context: &Context<'_>) -> Option<Finding> {
     let events = context.evidence.events_of(&workload.uid).iter();
     let event = events

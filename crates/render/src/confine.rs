@@ -1,14 +1,14 @@
-//! What a namespaced placement or a ResourceEnvelope can contain, and what a ResourceOverride can change
+//! Limits what a namespaced placement or a ResourceEnvelope can contain, and what a ResourceOverride can change
 //! (docs/design.md#one-namespace).
 //!
-//! Users with rights in one namespace of the hub have passed the hub's checks for what they write there. But the hub
-//! then applies it with its own rights, on clusters where these users may have none. So a namespaced placement can't
-//! contain anything outside its namespace. Objects that grant rights (Role, RoleBinding) or set limits (ResourceQuota,
-//! LimitRange), and pod security settings that the hub's checks have not seen, are possible only if an administrator
-//! allows them with `--allowed-in-namespaced-placements`.
+//! A user may have rights in only one namespace of the hub. But the hub applies that user's objects with its own
+//! rights, on clusters where the user may have none. So a namespaced placement can't contain anything outside its
+//! namespace. An administrator must also allow the following with `--allowed-in-namespaced-placements`: objects that
+//! grant rights (Role, RoleBinding), objects that set limits (ResourceQuota, LimitRange), and pod security settings
+//! that the hub's admission has not checked.
 //!
 //! Selectors, envelopes and overrides share one list of such kinds (`privilege_of`) and one list of such settings
-//! (`settings`), so that none of them is a way around the others.
+//! (`settings`), so that users can't bypass the limits on one by using another.
 
 mod baseline;
 
@@ -18,22 +18,22 @@ use serde_json::Value;
 
 use crate::object::{ObjectId, is_cluster_scoped};
 
-/// What an administrator can allow.
+/// A privilege that an administrator can grant with `--allowed-in-namespaced-placements`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Privilege {
-    /// Roles and RoleBindings, and changes of rights.
+    /// Placing Roles and RoleBindings, and changing RBAC fields.
     Rbac,
-    /// Changes of what Pods can do on their node.
+    /// Changing pod security settings.
     PodSecurity,
-    /// Changes of the resources that a namespace can use.
+    /// Placing, changing and removing ResourceQuotas and LimitRanges.
     Quota,
 }
 
 impl Privilege {
-    /// All of them.
+    /// Every privilege that the flag accepts.
     pub const ALL: [Self; 3] = [Self::Rbac, Self::PodSecurity, Self::Quota];
 
-    /// The value in the flag.
+    /// Returns the privilege's name in `--allowed-in-namespaced-placements`.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -44,22 +44,22 @@ impl Privilege {
     }
 }
 
-/// Why something is rejected. The text explains what a user can do.
+/// Why an object or a change is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// It is not in this namespace.
+    /// The object is outside the placement's namespace.
     #[error("a ResourcePlacement can place only objects of its own namespace, {namespace}")]
     Outside {
         /// The placement's namespace.
         namespace: String,
     },
-    /// It grants rights or sets limits.
+    /// The object grants rights or sets limits.
     #[error(
         "a ResourcePlacement or ResourceEnvelope can't place a {kind} unless an administrator allows it \
          (--allowed-in-namespaced-placements={})", privilege_of("", .kind).unwrap_or(Privilege::Rbac).as_str()
     )]
     Rights {
-        /// Its kind.
+        /// The kind of the rejected object.
         kind: String,
     },
     /// A change that requires an administrator's permission.
@@ -81,22 +81,22 @@ pub enum Refusal {
         .needs.as_str()
     )]
     LeaveOut {
-        /// Its kind.
+        /// The kind of the object that the override removes.
         kind: String,
         /// The required permission.
         needs: Privilege,
     },
-    /// The result is another object.
+    /// The patch changes the object's group, kind, namespace or name.
     #[error("a patch can't change the identity of the object")]
     Identity,
 }
 
-/// The value of the flag is not valid.
+/// `--allowed-in-namespaced-placements` contains an unknown value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("--allowed-in-namespaced-placements: {0:?} is not valid; use rbac, pod-security or quota")]
 pub struct PrivilegeError(String);
 
-/// See the module. By default, nothing is allowed that requires permission.
+/// Checks objects and overrides against the privileges that an administrator has granted. The default grants none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Confinement {
     allowed: BTreeSet<Privilege>,
@@ -104,7 +104,7 @@ pub struct Confinement {
 
 /// API groups whose namespaced kinds grant rights.
 const RIGHTS: [&str; 2] = ["rbac.authorization.k8s.io", "authorization.openshift.io"];
-/// Fields of those kinds that determine who has which rights.
+/// Fields of RBAC objects that determine who has which rights.
 const RIGHTS_FIELDS: [&str; 6] = [
     "roleRef",
     "subjects",
@@ -125,7 +125,7 @@ const POD_SECURITY: [&str; 7] = [
     "hostPort",
     "hostPath",
 ];
-/// Volume types, in a list `volumes`, that the restricted standard does not allow.
+/// Volume types that the restricted Pod Security Standard does not allow.
 const VOLUMES: [&str; 21] = [
     "awsElasticBlockStore",
     "azureDisk",
@@ -164,7 +164,7 @@ impl Confinement {
     /// Parses the value of `--allowed-in-namespaced-placements`: words separated by commas or semicolons.
     ///
     /// # Errors
-    /// There is an unknown word.
+    /// The list contains an unknown word.
     pub fn new(list: &str) -> Result<Self, PrivilegeError> {
         let entries = list.split([',', ';']).map(str::trim);
         let allowed = entries
@@ -177,11 +177,10 @@ impl Confinement {
         Ok(Self { allowed })
     }
 
-    /// Whether a namespaced placement can contain objects of a kind. Whether the kind is namespaced is checked
-    /// elsewhere.
+    /// Checks that a namespaced placement may contain objects of this kind. Does not check that the kind is namespaced.
     ///
     /// # Errors
-    /// The reason if it can't.
+    /// The kind requires a privilege that is not granted.
     pub fn kind(&self, group: &str, kind: &str) -> Result<(), Refusal> {
         if self.lacks(group, kind).is_some() {
             return Err(Refusal::Rights {
@@ -191,12 +190,11 @@ impl Confinement {
         Ok(())
     }
 
-    /// Whether a placement in that namespace can contain an object, whether it was selected, came from an envelope,
-    /// or was changed by overrides. Only the cluster knows which custom kinds are cluster-scoped. There, an object of
-    /// such a kind with a namespace is rejected.
+    /// Checks that a placement in `namespace` may contain an object. This applies to selected, enveloped and overridden
+    /// objects alike. Only the member cluster knows which custom kinds are cluster-scoped, so those are rejected there.
     ///
     /// # Errors
-    /// The reason if it can't.
+    /// The object is outside the namespace, or requires a privilege that is not granted.
     pub fn object(&self, namespace: &str, object: &Value) -> Result<(), Refusal> {
         let id = ObjectId::of(object);
         let is_inside = id.namespace == Some(namespace)
@@ -210,10 +208,11 @@ impl Confinement {
         self.kind(id.group, id.kind)
     }
 
-    /// Whether a namespaced override can change `before` to `after`, whatever paths it uses.
+    /// Checks that a ResourceOverride may change `before` to `after`. Compares the objects, so the patch's paths don't
+    /// matter.
     ///
     /// # Errors
-    /// The reason if it can't.
+    /// The change alters the object's identity, or requires a privilege that is not granted.
     pub fn change(&self, before: &Value, after: &Value) -> Result<(), Refusal> {
         let (was, is) = (ObjectId::of(before), ObjectId::of(after));
         let identity = |id: &ObjectId<'_>| {
@@ -245,10 +244,10 @@ impl Confinement {
         }
     }
 
-    /// Whether a namespaced override can remove an object. It can't if it can't change the object's content.
+    /// Checks that a ResourceOverride may remove an object. That requires the same privilege as changing it.
     ///
     /// # Errors
-    /// The reason if it can't.
+    /// The kind requires a privilege that is not granted.
     pub fn leave_out(&self, object: &Value) -> Result<(), Refusal> {
         let id = ObjectId::of(object);
         match self.lacks(id.group, id.kind) {
@@ -260,9 +259,9 @@ impl Confinement {
         }
     }
 
-    /// Whether a ResourceEnvelope can contain an object with these fields. The hub's API server checks a selected
-    /// object, but not one in an envelope. So an envelope can't set what an override can't change, except for
-    /// settings that give a Pod nothing on its node.
+    /// Checks the fields of an object in a ResourceEnvelope. The hub's admission checks selected objects, but not those
+    /// in envelopes. So an envelope can't set the fields that an override can't change, except for values that give a
+    /// Pod no extra access to its node.
     pub(crate) fn enveloped(&self, object: &Value) -> Result<(), String> {
         let (needs, fields) = guarded_fields(&ObjectId::of(object));
         let fields = fields.iter().filter(|field| object.get(field).is_some());
@@ -280,12 +279,12 @@ impl Confinement {
         }
     }
 
-    /// The permission that objects of a kind require, if an administrator has not given it.
+    /// Returns the privilege that a kind requires, unless it is granted.
     fn lacks(&self, group: &str, kind: &str) -> Option<Privilege> {
         privilege_of(group, kind).filter(|needs| !self.allows(*needs))
     }
 
-    /// Whether an administrator has allowed that.
+    /// Whether an administrator has granted this privilege.
     #[must_use]
     pub fn allows(&self, what: Privilege) -> bool {
         self.allowed.contains(&what)
@@ -302,7 +301,7 @@ impl Confinement {
     }
 }
 
-/// The permission that it takes to place, change or remove objects of a kind.
+/// Returns the privilege required to place, change or remove objects of a kind.
 fn privilege_of(group: &str, kind: &str) -> Option<Privilege> {
     if RIGHTS.contains(&group) {
         return Some(Privilege::Rbac);
@@ -310,12 +309,12 @@ fn privilege_of(group: &str, kind: &str) -> Option<Privilege> {
     (group.is_empty() && LIMITS.contains(&kind)).then_some(Privilege::Quota)
 }
 
-/// The top-level fields of an object that require a permission.
+/// Returns the object's protected top-level fields, and the privilege that they require.
 fn guarded_fields(id: &ObjectId<'_>) -> (Privilege, &'static [&'static str]) {
     match privilege_of(id.group, id.kind) {
         Some(Privilege::Quota) => (Privilege::Quota, &["spec"]),
         Some(needs) => (needs, &RIGHTS_FIELDS),
-        // Other kinds may have fields named rules and users, too.
+        // In other kinds, fields such as `rules` may be unrelated to RBAC, so protect only `roleRef` and `subjects`.
         None => (Privilege::Rbac, &RIGHTS_FIELDS[..2]),
     }
 }
@@ -331,14 +330,14 @@ fn is_pod_security(parent: &str, field: &str) -> bool {
     }
 }
 
-/// The pod security settings of an object, by path. Items of a list are identified by name (of a container or
-/// volume), not by position. So another container next to one changes nothing, and two can't be swapped. Items
-/// without a name are identified by their content.
+/// Collects the pod security settings of an object, by path. List items are identified by name, not by position. So
+/// adding a container changes no setting, but moving a setting to another container does. Items without a name are
+/// identified by their content.
 fn settings(object: &Value) -> BTreeMap<String, Vec<String>> {
     settings_where(object, |_, _| true)
 }
 
-/// As [`settings`], but only those whose field and value pass a test.
+/// Like [`settings`], but collects only the settings for which `counts` returns true.
 fn settings_where(
     object: &Value,
     counts: fn(&str, &Value) -> bool,

@@ -1,18 +1,18 @@
-//! Whether an object may be deleted on a cluster. [`decide`] is the only source of a [`Permit`], and the code that
-//! deletes placed objects requires one.
+//! Decides whether an object may be deleted on a cluster. [`decide`] is the only source of a [`Permit`], and the code
+//! that deletes placed objects requires one.
 //!
-//! The first matching row counts:
+//! The first matching row applies:
 //!
 //! | the object | verdict |
 //! |---|---|
 //! | nobody asked for its deletion | release |
-//! | must be replaced, but holds data, is kept, was adopted, or is protected (a Job: from everything) | hold |
+//! | must be replaced, but holds data, is kept, was adopted, or is protected (for a Job: [`Protection::All`]) | hold |
 //! | must be replaced, but is a Job that has not finished | hold |
 //! | must be replaced | delete |
 //! | is still wanted by its own placement | hold |
 //! | is wanted by another placement, and is not being deleted | hand over |
 //! | was adopted, has an annotation that keeps it, or is needed by the hub | release |
-//! | has an owner that is no placement, and its placement goes on | hold |
+//! | has an owner that is not a placement, and its placement stays on the cluster | hold |
 //! | has another owner | release |
 //! | is being deleted | hold |
 //! | may be wanted by a placement that has not decided yet | hold |
@@ -22,7 +22,7 @@
 //! | must outlive objects that are not deleted yet | hold |
 //! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
 //! | is a Namespace or CRD with objects that must stay | release |
-//! | is a Namespace or CRD with objects of others | hold |
+//! | is a Namespace or CRD that contains somebody else's objects | hold |
 //! | any other | delete |
 
 use std::fmt;
@@ -32,25 +32,25 @@ use windlass_api::{ObjectKey, labels};
 
 use crate::manifest::{ManifestId, is_own};
 
-/// Why an object is deleted. Nothing else deletes one: not a flag or a new version of the hub, a deleted
-/// CustomResourceDefinition, a new UID, or a decision that no longer holds.
+/// Why an object is deleted. These are the only causes. A hub flag, a hub upgrade, a deleted CustomResourceDefinition,
+/// a new UID or an outdated decision never deletes an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Cause {
-    /// Somebody deleted it on the hub, or took it out of a selector, envelope or chart.
+    /// The object was deleted on the hub, or removed from a selector, envelope or chart.
     Removed,
-    /// Somebody deleted it on the hub, and created it with another value in an immutable field. Or it is a Job, and
-    /// its Pod template has changed.
+    /// The object was recreated on the hub with another value in an immutable field, or it is a Job whose Pod template
+    /// has changed.
     Replaced,
-    /// An override of type Delete applies to it.
+    /// An override of type Delete applies to the object.
     Override,
-    /// Somebody deleted its placement.
+    /// The object's placement was deleted.
     PlacementDeleted,
     /// The policy no longer selects the cluster.
     Deselected,
     /// The placement was evicted from the cluster.
     Evicted,
-    /// The cluster leaves the fleet, and somebody asked to purge it.
+    /// The cluster is leaving the fleet, and a user asked to purge it.
     Purged,
 }
 
@@ -76,13 +76,13 @@ impl fmt::Display for Cause {
     }
 }
 
-/// What a placement wants of an object on a cluster. Placements that don't want it are not listed.
+/// A placement's interest in an object on a cluster. Placements that don't want the object have no entry.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Want {
-    /// The placement wants it there, now or when its rollout arrives.
+    /// The placement wants the object on the cluster, now or when its rollout gets there.
     Wanted(ObjectKey),
-    /// The placement may want it: the hub has not decided that yet, or can't.
+    /// The placement may want the object, but the hub has not decided that yet, or can't decide it.
     Undecided(ObjectKey),
 }
 
@@ -90,24 +90,24 @@ pub enum Want {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Protection {
-    /// None.
+    /// Objects are not protected.
     #[default]
     Off,
-    /// Against deletions on the hub.
+    /// Objects stay when the placement is deleted. Only Jobs may be recreated to change an immutable field.
     On,
-    /// Against everything except evictions and purges.
+    /// Only evictions and purges delete objects.
     All,
 }
 
-/// How far the version that drops an object has got on the cluster.
+/// The rollout progress, on one cluster, of the version that no longer contains the object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Rollout {
-    /// Some of its objects are not applied.
+    /// Some objects of the version are not applied yet.
     Applying,
-    /// All are applied, but some workloads are not available.
+    /// All objects are applied, but some workloads are not available.
     Applied,
-    /// All are applied, and the workloads are available.
+    /// All objects are applied, and the workloads are available.
     #[default]
     Available,
 }
@@ -116,12 +116,12 @@ pub enum Rollout {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CoOwner {
-    /// Nobody.
+    /// The object has no other owner.
     #[default]
     Nobody,
     /// Another AppliedWork.
     Work,
-    /// This object, as kind and name.
+    /// An owner that is not an AppliedWork, given as kind and name.
     Other(String),
 }
 
@@ -129,56 +129,56 @@ pub enum CoOwner {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Contents {
-    /// Nobody has checked.
+    /// The contents have not been listed yet.
     #[default]
     Unknown,
-    /// Nothing that matters.
+    /// No object inside prevents the deletion.
     Nothing,
     /// An object that outlives its placement: a kept object, or a claim of a StatefulSet.
     Staying,
-    /// This object of somebody else, as kind and name.
+    /// An object that no placement created, given as kind and name.
     Foreign(String),
-    /// This object of another placement.
+    /// An object that belongs to another placement.
     Placed(String),
 }
 
-/// Everything that the decision about one object depends on.
+/// The input of [`decide`] for one object.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Case<'a> {
-    /// The object.
+    /// The object that may be deleted.
     pub id: &'a ManifestId,
-    /// The placement that has it now.
+    /// The placement that owns the object now.
     pub placement: &'a ObjectKey,
-    /// Why it should be deleted; none: nobody asked for that.
+    /// Why the object should be deleted. `None` if nobody asked for its deletion.
     pub cause: Option<Cause>,
-    /// What all placements want of it on this cluster.
+    /// The placements that want, or may want, the object on this cluster.
     pub wants: &'a [Want],
-    /// Its UID on the cluster, if that is known.
+    /// The object's UID on the cluster, if known.
     pub uid: Option<&'a str>,
-    /// It existed before a placement took it over.
+    /// The object existed before a placement took it over.
     pub is_adopted: bool,
-    /// See [`is_kept`].
+    /// An annotation keeps the object on the cluster ([`is_kept`]).
     pub is_kept: bool,
-    /// See [`holds_data`].
+    /// Deleting the object may delete data ([`holds_data`]).
     pub holds_data: bool,
-    /// Its deletion has begun.
+    /// The object has a deletion timestamp.
     pub is_terminating: bool,
-    /// Objects that depend on it are not deleted yet. For a Job that must be replaced: its Pods have not finished.
+    /// Objects that depend on this one still exist. For a Job that must be replaced, its Pods have not finished.
     pub has_dependents: bool,
-    /// Its other owner.
+    /// The object's owner besides this placement.
     pub co_owner: CoOwner,
-    /// What it contains.
+    /// The objects inside, if this is a Namespace or CustomResourceDefinition.
     pub contents: Contents,
-    /// The protection of the placement.
+    /// The placement's deletion protection.
     pub protection: Protection,
     /// The progress of the placement's other objects.
     pub rollout: Rollout,
 }
 
 impl<'a> Case<'a> {
-    /// The case of an object that the placement has created. `object` is its manifest, or its form on the cluster.
+    /// Creates the case for an object that the placement created. `object` is its manifest or the live object.
     #[must_use]
     pub fn new(
         (id, object): (&'a ManifestId, &'a Value),
@@ -217,44 +217,44 @@ pub struct Permit {
 }
 
 impl Permit {
-    /// The object.
+    /// Returns the object that may be deleted.
     #[must_use]
     pub const fn id(&self) -> &ManifestId {
         &self.id
     }
 
-    /// Its UID. The permit is not valid for another object of the same name.
+    /// Returns the object's UID. The permit is not valid for another object of the same name.
     #[must_use]
     pub fn uid(&self) -> Option<&str> {
         self.uid.as_deref()
     }
 
-    /// Why it is deleted.
+    /// Returns why the object is deleted.
     #[must_use]
     pub const fn cause(&self) -> Cause {
         self.cause
     }
 
-    /// See [`holds_data`].
+    /// Whether deleting the object may delete data ([`holds_data`]).
     #[must_use]
     pub const fn holds_data(&self) -> bool {
         self.holds_data
     }
 }
 
-/// What happens to an object.
+/// The result of [`decide`].
 #[derive(Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// It is deleted.
+    /// Delete the object.
     Delete(Permit),
-    /// It belongs to this placement from now on. Nothing else about it changes.
+    /// Transfer the object to this placement, and change nothing else.
     HandOver(ObjectKey),
-    /// It stays, and no longer belongs to the placement.
+    /// Leave the object on the cluster, and remove the placement's ownership.
     Release,
-    /// It stays with the placement for now.
+    /// Leave the object with the placement for now.
     Hold(Hold),
-    /// [`Case::contents`] must be filled in first.
+    /// Fill in [`Case::contents`], and decide again.
     Inspect,
 }
 
@@ -262,32 +262,32 @@ pub enum Verdict {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Hold {
-    /// It must not be deleted to change an immutable field.
+    /// The object must not be deleted to change an immutable field.
     Immutable,
-    /// A later version of its placement contains it.
+    /// A later version of the same placement contains the object.
     Wanted,
-    /// This placement may want it.
+    /// The given placement may want the object.
     Undecided(ObjectKey),
-    /// This object owns it, too.
+    /// The object also has the given owner.
     CoOwned(String),
-    /// Its deletion has begun.
+    /// The object is already being deleted.
     Terminating,
-    /// The placement is protected.
+    /// The placement has deletion protection.
     Protected,
     /// The new version is not applied yet.
     NotApplied,
     /// The workloads of the new version are not available yet.
     NotAvailable,
-    /// Objects that depend on it are not deleted yet.
+    /// Objects that depend on this one still exist.
     Dependents,
-    /// It contains this object of somebody else.
+    /// The Namespace or CRD contains the given object, which no placement created.
     Contents(String),
-    /// It contains this object of another placement.
+    /// The Namespace or CRD contains the given object, which belongs to another placement.
     Placed(String),
 }
 
 impl Hold {
-    /// Names the object, why it stays, and the next step if there is one.
+    /// Returns a message that names the object, why it stays, and the next step if there is one.
     #[must_use]
     pub fn explain(&self, id: &ManifestId) -> String {
         match self {
@@ -323,7 +323,7 @@ impl Hold {
     }
 }
 
-/// Decides about an object that its placement no longer places on a cluster, or can't update there. See the module.
+/// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
 #[must_use]
 pub fn decide(case: &Case<'_>) -> Verdict {
     let Some(cause) = case.cause else {
@@ -346,7 +346,7 @@ pub fn decide(case: &Case<'_>) -> Verdict {
 }
 
 fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
-    // A Job gets a new template without a deletion on the hub.
+    // A Job is replaced whenever its template changes, without a deletion on the hub. So only `All` protects it.
     let is_protected = match is_job(case.id) {
         true => case.protection == Protection::All,
         false => case.protection != Protection::Off,
@@ -357,8 +357,8 @@ fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
     (is_job(case.id) && case.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
 }
 
-/// The verdict if somebody still has a use for the object. It does not wait for the rollout: otherwise two placements
-/// that swap objects would wait for each other.
+/// Returns a verdict if the object is still wanted, is kept, or has another owner. This does not wait for the rollout;
+/// otherwise two placements that swap objects would wait for each other.
 fn for_others(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
     let wanting = || {
         case.wants.iter().filter_map(|want| match want {
@@ -372,7 +372,7 @@ fn for_others(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
     if let Some(heir) = wanting().min().filter(|_| !case.is_terminating) {
         return Some(Verdict::HandOver(heir.clone()));
     }
-    // Earlier versions placed the hub's own objects. They are released, because they would be deleted with their owner.
+    // Earlier hub versions placed the hub's own objects. Release them, or they would be deleted with their owner.
     if case.is_adopted || case.is_kept || is_own(case.id) {
         return Some(Verdict::Release);
     }
@@ -424,15 +424,15 @@ fn for_contents(case: &Case<'_>) -> Option<Verdict> {
     }
 }
 
-/// Whether an annotation leaves an object on the clusters, whatever happens to it on the hub.
+/// Whether an annotation keeps the object on the clusters, regardless of what happens to it on the hub.
 #[must_use]
 pub fn is_kept(object: &Value) -> bool {
     let annotations = &object["metadata"]["annotations"];
     keeps(|key| annotations[key].as_str())
 }
 
-/// As [`is_kept`], for a function that looks up annotations. Only `false` turns `windlass.dev/keep` off: any other
-/// value shows that somebody wants it. Helm ignores case and spaces in its value.
+/// Like [`is_kept`], but takes a function that looks up annotations. Every value of `windlass.dev/keep` except `false`
+/// keeps the object. Helm's annotation ignores case and surrounding spaces, as in Helm.
 pub fn keeps<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
     annotation(labels::KEEP).is_some_and(|value| value != "false")
         || annotation(labels::HELM_RESOURCE_POLICY)
@@ -461,7 +461,7 @@ pub fn is_container(id: &ManifestId) -> bool {
     )
 }
 
-/// Whether an object is a Job.
+/// Whether the object is a Job of the `batch` group.
 #[must_use]
 pub fn is_job(id: &ManifestId) -> bool {
     id.group == "batch" && id.kind == "Job"

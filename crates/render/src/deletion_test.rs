@@ -22,7 +22,7 @@ fn key(name: &str) -> ObjectKey {
     ObjectKey::cluster(name)
 }
 
-/// The verdict for an object of placement `own`, in words.
+/// Returns the verdict for an object of placement `own`, as a string.
 fn verdict(
     manifest: &Manifest,
     cause: Cause,
@@ -42,7 +42,7 @@ fn verdict(
 }
 
 #[test]
-fn a_permit_names_the_object_and_the_cause() {
+fn deletion_permit_records_the_object_and_the_cause() {
     let (claim, own) = (manifest("v1", "PersistentVolumeClaim"), key("own"));
     let case = |cause| Case::new((&claim.id, &claim.object), &own, cause, &[]);
     let Verdict::Delete(permit) = decide(&case(Some(Cause::Evicted))) else {
@@ -57,7 +57,7 @@ fn a_permit_names_the_object_and_the_cause() {
 }
 
 #[test]
-fn a_wanted_object_is_never_deleted() {
+fn object_wanted_by_any_placement_is_never_deleted() {
     let web = manifest("apps/v1", "Deployment");
     let (wanted, undecided) = (|n| Want::Wanted(key(n)), |n| Want::Undecided(key(n)));
     let rows = [
@@ -75,7 +75,7 @@ fn a_wanted_object_is_never_deleted() {
 }
 
 #[test]
-fn a_hand_over_waits_for_nothing() {
+fn hand_over_ignores_rollout_protection_and_dependents() {
     let namespace = manifest("v1", "Namespace");
     let found = verdict(
         &namespace,
@@ -90,7 +90,7 @@ fn a_hand_over_waits_for_nothing() {
 }
 
 #[test]
-fn objects_are_pruned_last() {
+fn pruning_waits_for_the_new_version_to_roll_out() {
     let rows = [
         ("apps/v1", "Deployment", ["NotApplied", "Delete", "Delete"]),
         ("v1", "Service", ["NotApplied", "Delete", "Delete"]),
@@ -143,7 +143,7 @@ fn data_is_never_deleted_to_change_an_immutable_field() {
 }
 
 #[test]
-fn an_annotation_keeps_an_object_from_every_cause() {
+fn keep_annotation_always_prevents_deletion() {
     let rows = [
         ("windlass.dev/keep", "true", true),
         ("windlass.dev/keep", "yes", true),
@@ -163,7 +163,7 @@ fn an_annotation_keeps_an_object_from_every_cause() {
 }
 
 #[test]
-fn protection_holds_its_causes() {
+fn each_protection_level_blocks_more_deletion_causes() {
     let web = manifest("apps/v1", "Deployment");
     let deleting = |protection| -> Vec<Cause> {
         let deletes = |cause: &Cause| {
@@ -186,7 +186,7 @@ fn protection_holds_its_causes() {
 }
 
 #[test]
-fn a_namespace_is_deleted_only_if_nothing_in_it_matters() {
+fn namespace_with_kept_or_foreign_objects_is_not_deleted() {
     let namespace = manifest("v1", "Namespace");
     let rows = [
         (Contents::Unknown, "Inspect"),
@@ -206,7 +206,7 @@ fn a_namespace_is_deleted_only_if_nothing_in_it_matters() {
 }
 
 #[test]
-fn an_object_of_others_is_not_deleted() {
+fn co_owned_and_adopted_objects_are_not_deleted() {
     let config = manifest("v1", "ConfigMap");
     let other = || CoOwner::Other("Thing t".into());
     let rows = [
@@ -225,7 +225,7 @@ fn an_object_of_others_is_not_deleted() {
 }
 
 #[test]
-fn only_a_finished_job_of_the_placement_is_replaced() {
+fn running_protected_kept_or_adopted_jobs_are_not_replaced() {
     type Change = fn(&mut Case<'_>);
     let rows: [(Change, &str); 6] = [
         (|_| (), "Delete"),

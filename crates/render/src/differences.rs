@@ -1,4 +1,4 @@
-//! How an object on a cluster differs from its manifest, in the form of a status.
+//! Differences between an object on a cluster and its manifest, as a status reports them.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use windlass_api::text;
 
 use crate::manifest::ManifestId;
 
-/// Stands for a value of a Secret. KubeFleet's agent uses the same text.
+/// Replaces the values of Secrets in a status. KubeFleet's agent uses the same text.
 pub const REDACTED: &str = "(redacted for security reasons)";
 /// The path that stands for a whole object.
 pub const WHOLE_OBJECT: &str = "/";
@@ -15,16 +15,16 @@ pub const WHOLE_OBJECT: &str = "/";
 /// The fields of one object that differ.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FieldDiffs {
-    /// The first ones, in order.
+    /// The first differences, in order.
     pub listed: Vec<PatchDetail>,
-    /// The number of further ones.
+    /// The number of differences that are not listed.
     pub omitted: usize,
     /// The cluster rejected the dry run, so the result is an estimate.
     pub is_degraded: bool,
 }
 
 impl FieldDiffs {
-    /// For an object that the cluster does not have.
+    /// Returns the difference for an object that is missing on the cluster.
     #[must_use]
     pub fn missing() -> Self {
         let whole = PatchDetail {
@@ -38,13 +38,13 @@ impl FieldDiffs {
         }
     }
 
-    /// Whether nothing differs.
+    /// Whether no difference is listed.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.listed.is_empty()
     }
 
-    /// The first path and the number of further ones, for a message.
+    /// Returns the first path and the number of remaining fields, for use in a message.
     #[must_use]
     pub fn summary(&self) -> String {
         let first = self.listed.first().map_or("", |first| &first.path);
@@ -55,7 +55,7 @@ impl FieldDiffs {
     }
 }
 
-/// Which list of a status an object belongs in.
+/// The status list that reports an object's differences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiffKind {
     /// `driftedPlacements`: the manifest was applied, and the object differs from it now.
@@ -67,15 +67,15 @@ pub enum DiffKind {
 /// An object that differs from its manifest.
 #[derive(Clone, Debug)]
 pub struct ObjectDiff {
-    /// The object.
+    /// The object that differs.
     pub id: ManifestId,
-    /// The envelope that contains it.
+    /// The envelope that contains the object, if any.
     pub envelope: Option<Arc<EnvelopeIdentifier>>,
-    /// The list that it belongs in.
+    /// The status list that reports the object.
     pub kind: DiffKind,
-    /// Its generation on the cluster: 0 if its kind has none, and none if it does not exist.
+    /// The live object's generation: 0 if its kind has no generations, `None` if the object does not exist.
     pub generation: Option<i64>,
-    /// What differs. It is empty only if it is degraded, and the object is then in no list.
+    /// The fields that differ. Empty only for a degraded result, in which case no status list reports the object.
     pub fields: Arc<FieldDiffs>,
 }
 

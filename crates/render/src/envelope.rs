@@ -1,4 +1,4 @@
-//! Envelopes: their content is placed instead of the envelopes themselves.
+//! Unpacks envelopes. The hub places the manifests in an envelope, not the envelope itself.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -12,27 +12,27 @@ use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
 
 use crate::object::{ObjectId, is_cluster_scoped};
 
-/// The content of a snapshot.
+/// The manifests of a snapshot, with its envelopes unpacked.
 #[derive(Clone, Debug, Default)]
 pub struct Opened {
-    /// All manifests in order. Those of an envelope take its place, sorted by key.
+    /// All manifests in order. Each envelope is replaced by its manifests, sorted by key.
     pub parts: Vec<OpenedPart>,
-    /// Faults of envelopes, in order. Each names the envelope and the key. If there are any, nothing may be placed.
+    /// Errors in envelopes, in order. Each names the envelope and the key. Any error blocks the whole snapshot.
     pub problems: Vec<String>,
 }
 
 /// A manifest, and the envelope that contains it.
 #[derive(Clone, Debug)]
 pub struct OpenedPart {
-    /// The object.
+    /// The manifest's content.
     pub object: Value,
-    /// The index of the given object that it is, or that contains it.
+    /// Index of the input object, or of its envelope.
     pub source: usize,
-    /// The envelope.
+    /// The envelope that contains the manifest, if any.
     pub envelope: Option<Arc<EnvelopeIdentifier>>,
-    /// Where the placement already contains the same object. Clusters reject this one, and apply the rest.
+    /// If the manifest is a duplicate, the location of the original. Clusters reject duplicates and apply the rest.
     pub duplicate_of: Option<String>,
-    /// Why it is never placed.
+    /// Why the manifest is never placed, if the caller's `refuses` function rejected it.
     pub refused: Option<String>,
 }
 
@@ -45,19 +45,18 @@ pub struct OpenedPart {
 /// | ClusterResourceEnvelope that the hub has rendered from an Addon | an object of a namespaced kind without a namespace; the hub's own namespaces |
 /// | ResourceEnvelope | an object without a namespace, or not in the envelope's; a cluster-scoped kind |
 ///
-/// The following objects block nothing else: one that the placement already contains, in any version; one without an
-/// identity (no apiVersion, kind or name); and one for which `refuses` returns a reason.
+/// These manifests don't block the others: duplicates (in any API version), manifests without apiVersion, kind or name,
+/// and manifests for which `refuses` returns a reason.
 ///
-/// If one envelope has an object under several keys, the one with the last key comes first and counts, as in
-/// KubeFleet.
+/// If an envelope has the same object under several keys, the last key wins, as in KubeFleet.
 ///
-/// The scope is known only for kinds that every cluster has. For others, the cluster reports it.
+/// Only the scope of built-in kinds is checked here. The member cluster reports a wrong scope for other kinds.
 #[must_use]
 pub fn open(objects: Vec<Value>, refuses: &dyn Fn(&Value) -> Option<String>) -> Opened {
     open_all(objects, refuses, last_key_first)
 }
 
-/// As [`open`], but the first key of an object counts. Versions that earlier hubs have made are opened like this.
+/// Like [`open`], but the first key of a duplicate object wins. Used for snapshots that earlier hub versions created.
 #[must_use]
 pub fn open_in_key_order(
     objects: Vec<Value>,
@@ -69,7 +68,7 @@ pub fn open_in_key_order(
 /// Changes the order of an envelope's keys and manifests, which are sorted by key.
 type Reorder = fn(&mut [(String, Value)]);
 
-/// Reverses the entries of each object among themselves. All other entries keep their positions.
+/// Reverses the order of the entries that contain the same object. All other entries keep their positions.
 fn last_key_first(entries: &mut [(String, Value)]) {
     let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (at, (_, manifest)) in entries.iter().enumerate() {
@@ -127,8 +126,7 @@ fn open_all(
     opened
 }
 
-/// The objects that a placement with this selection places: the content of envelopes instead of the envelopes. Faults
-/// of envelopes are ignored.
+/// Returns the IDs of the selected objects, with each envelope replaced by its manifests. Does not validate envelopes.
 #[must_use]
 pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>> {
     let mut ids = Vec::new();
@@ -142,7 +140,7 @@ pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>
     ids
 }
 
-/// Number of envelopes.
+/// Counts the envelopes among the selected objects.
 #[must_use]
 pub fn envelopes<'a>(selected: impl Iterator<Item = &'a Value>) -> usize {
     selected.filter(|object| kind_of(object).is_some()).count()
@@ -156,7 +154,7 @@ fn unpack(
     seen: &mut HashMap<String, String>,
     opened: &mut Opened,
 ) {
-    // The name is also used as the value of a label, but was not always checked for that.
+    // The name is used as a label value. Older envelopes were not validated for that length limit.
     if envelope.name.len() >= 64 {
         opened.problems.push(format!(
             "the name of {} has {} characters, but must have fewer than 64",
@@ -235,14 +233,15 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
     }
 }
 
-/// Whether an envelope contains what the hub has rendered from an Addon. Only the hub can set this mark.
+/// Whether the hub rendered this envelope from an Addon. Only the hub can set the annotation that says so.
 #[must_use]
 pub fn is_vouched(object: &Value) -> bool {
     let annotations = object.pointer("/metadata/annotations");
     annotations.is_some_and(|all| all.get(labels::ADDON_VOUCHED).is_some())
 }
 
-/// An Addon's objects in reserved namespaces, which no placement can select, are in a ClusterResourceEnvelope.
+/// Whether an Addon's ClusterResourceEnvelope may contain this namespaced object. Addons need this for reserved
+/// namespaces, which no placement can select.
 fn may_be_anywhere(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> bool {
     let is_own = [PLACEMENT_GROUP, CLUSTER_GROUP].contains(&id.group);
     let is_placed = |name: &str| !name.is_empty() && !is_hub_namespace(name);
@@ -261,13 +260,13 @@ fn kind_of(object: &Value) -> Option<EnvelopeType> {
     }
 }
 
-/// Identifies an object in any version.
+/// Returns a key that identifies an object regardless of its API version.
 fn key(id: &ObjectId<'_>) -> String {
     let namespace = id.namespace.unwrap_or_default();
     format!("{}/{}/{namespace}/{}", id.group, id.kind, id.name)
 }
 
-/// An envelope in the form that messages use.
+/// Formats an envelope's kind and name for messages.
 pub fn describe(envelope: &EnvelopeIdentifier) -> impl fmt::Display {
     match &envelope.namespace {
         Some(namespace) => format!("ResourceEnvelope {namespace}/{}", envelope.name),

@@ -1,15 +1,15 @@
-//! Why a cluster gets nothing new.
+//! Render errors. A cluster with such an error keeps its current version.
 
 use std::fmt;
 
 use windlass_api::placement::EnvelopeIdentifier;
 
-/// An override in the form that messages use: the name of its snapshot, which also shows the version.
+/// Identifies an override in messages by the name of its snapshot, which includes the version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OverrideName {
     /// Namespace of a ResourceOverride; none for a ClusterResourceOverride. Those without a namespace come first.
     pub namespace: Option<String>,
-    /// Name of the snapshot.
+    /// The name of the override's snapshot.
     pub name: String,
 }
 
@@ -22,23 +22,23 @@ impl fmt::Display for OverrideName {
     }
 }
 
-/// Why a manifest can't be built for a cluster. It contains no value of the manifest or the patch, because either may
-/// be a secret.
+/// Why a manifest can't be rendered for a cluster. The error contains no values from the manifest or the patch, because
+/// they may be secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RenderError {
-    /// The cluster.
+    /// The name of the cluster that the manifest was rendered for.
     pub cluster: String,
-    /// The object; none if the whole override is faulty.
+    /// The affected object. `None` if the whole override is invalid.
     pub object: Option<String>,
     /// The envelope that contains the object.
     pub envelope: Option<EnvelopeIdentifier>,
-    /// The faulty override; none if the placement itself is faulty.
+    /// The override that failed. `None` if the error is in the placement itself.
     pub by: Option<OverrideName>,
     /// Index of the rule in the override, from 0.
     pub rule: Option<usize>,
-    /// The faulty JSON path.
+    /// The path of the patch that failed.
     pub path: Option<String>,
-    /// The error, and what to do.
+    /// What went wrong, and how to fix it.
     pub why: String,
 }
 

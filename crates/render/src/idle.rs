@@ -1,4 +1,4 @@
-//! Overrides without effect, and the reason.
+//! Explains why an override has no effect.
 
 use std::fmt;
 
@@ -9,14 +9,14 @@ use crate::object::ObjectId;
 use crate::overrides::Override;
 use crate::subject::PlacementKey;
 
-/// The facts about a placement that matter for overrides.
+/// The objects and clusters of a placement, against which overrides are checked.
 #[derive(Clone, Debug)]
 pub struct Placed<'a> {
-    /// Its key.
+    /// The placement's namespace and name.
     pub key: PlacementKey<'a>,
-    /// The objects that it places; none if they are unknown.
+    /// The objects that the placement places. `None` if they are unknown.
     pub objects: Option<Vec<ObjectId<'a>>>,
-    /// The clusters that it has selected.
+    /// The clusters that the placement has selected.
     pub clusters: Vec<Cluster<'a>>,
 }
 
@@ -50,7 +50,8 @@ impl Override<'_> {
         }
     }
 
-    /// Why the override changes nothing on any cluster of these placements. None if it does, or may.
+    /// Explains why the override changes nothing on any cluster of these placements. Returns `None` if it may have an
+    /// effect.
     #[must_use]
     pub fn idle(&self, placements: &[Placed<'_>]) -> Option<String> {
         let own: Vec<&Placed<'_>> = placements
@@ -84,7 +85,7 @@ impl Override<'_> {
         })
     }
 
-    /// Why it applies to none of the placements.
+    /// Explains why the override applies to none of the placements.
     fn misses(&self, placements: &[Placed<'_>]) -> String {
         let Some(reference) = self.placement else {
             return "there is no placement".to_owned();
@@ -147,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_says_why() {
+    fn override_without_effect_reports_the_reason() {
         let objects = [
             ("Namespace", None, "rosc"),
             ("ConfigMap", Some("rosc"), "c"),
@@ -232,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_not_called_idle() {
+    fn override_is_not_idle_while_placed_objects_are_unknown() {
         let spec = spec(Value::Null, "c", json!({}));
         let spec: ResourceOverrideSpec = serde_json::from_value(spec).unwrap();
         let placement = Placed {

@@ -1,4 +1,4 @@
-//! Which objects a rule of `ignoreDifferences` is for, and why a rule has no effect.
+//! Matches `ignoreDifferences` rules against objects, and explains rules that have no effect.
 
 use serde_json::Value;
 use windlass_api::placement::IgnoredDifferences;
@@ -6,10 +6,10 @@ use windlass_api::placement::IgnoredDifferences;
 use crate::envelope::envelopes;
 use crate::object::ObjectId;
 
-/// How many rules without effect are named.
+/// The maximum number of ineffective rules to report.
 const NAMED: usize = 5;
 
-/// Whether a rule is for an object. `*` stands for any group, kind, namespace or name.
+/// Whether a rule applies to an object. `*` matches any group, kind, namespace or name.
 #[must_use]
 pub fn matches(rule: &IgnoredDifferences, id: &ObjectId<'_>) -> bool {
     is(rule.group.as_deref().unwrap_or_default(), id.group) && matches_in_any_group(rule, id)
@@ -72,7 +72,8 @@ fn mistake(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
     })
 }
 
-/// What to do if a pointer can't lead to a field. One that the manifest just lacks may still exist on a cluster.
+/// Returns advice if a JSON pointer can never match a field. A field that is only missing from the manifest gets no
+/// advice, because it may exist on a cluster.
 fn dead_end(names: &[&str], value: &Value) -> Option<&'static str> {
     match (names, value) {
         (["metadata", "labels" | "annotations", _, _, ..], _) => {
@@ -102,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_without_effect_is_named_with_the_cause() {
+    fn ignore_rule_without_effect_reports_the_reason() {
         let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d", "namespace": "n"},
             "spec": {"replicas": 1, "containers": [{"name": "c"}]}});
         let envelope = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",

@@ -1,11 +1,11 @@
-//! What to do if a cluster refuses to change a field.
+//! Recognizes errors about immutable fields, and adds advice to them.
 
 use serde_json::Value;
 
 use crate::deletion::holds_data;
 use crate::manifest::ManifestId;
 
-/// How API servers report that a field is immutable.
+/// Phrases with which API servers report that a field is immutable.
 const IMMUTABLE: [&str; 6] = [
     "immutable",
     "may not be changed in an update",
@@ -21,8 +21,7 @@ pub fn is_immutable(message: &str) -> bool {
     IMMUTABLE.iter().any(|text| message.contains(text))
 }
 
-/// An API server's message, with the next step if it is about an immutable field. `applier` is "the hub" or "the
-/// agent".
+/// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the agent".
 #[must_use]
 pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
     if !is_immutable(message) {
@@ -50,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_advice_depends_on_the_kind() {
+    fn immutable_field_advice_depends_on_the_kind() {
         for (group, kind, advice) in [
             (
                 "batch",

@@ -1,4 +1,4 @@
-//! What one cluster gets from a snapshot. Pure.
+//! Renders the manifests of a snapshot for one cluster. This crate does no I/O.
 //!
 //! [`open`] extracts the manifests from the envelopes of a snapshot, once for all clusters. [`render`] applies the
 //! overrides for one cluster. A manifest that no override changes is not copied. [`effects`] summarizes the effect of
@@ -45,61 +45,60 @@ pub use overrides::{Override, effects};
 pub use scope::{Scope, is_confined, refusal};
 pub use subject::{PlacementKey, Subject};
 
-/// The cluster that manifests are for.
+/// The cluster that manifests are rendered for.
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster<'a> {
-    /// Its name.
+    /// The name of the MemberCluster.
     pub name: &'a str,
-    /// Labels of its MemberCluster.
+    /// The labels of the MemberCluster.
     pub labels: &'a std::collections::BTreeMap<String, String>,
 }
 
 /// One manifest of an opened snapshot.
 #[derive(Clone, Copy, Debug)]
 pub struct Part<'a> {
-    /// The object.
+    /// The manifest before overrides are applied.
     pub object: &'a Value,
-    /// The envelope that contains it.
+    /// The envelope that contains the manifest, if any.
     pub envelope: Option<&'a EnvelopeIdentifier>,
-    /// The hub itself has created the content of that envelope, as requested by an administrator.
+    /// Whether the hub rendered the envelope from an administrator's Addon.
     pub vouched: bool,
 }
 
 /// What happens to a manifest on a cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Rendered {
-    /// It is unchanged, and shared by all clusters.
+    /// The manifest is unchanged, so clusters can share one copy.
     Same,
-    /// It is not placed there.
+    /// An override of type Delete excludes the manifest from this cluster.
     LeftOut,
-    /// It is changed to this.
+    /// Overrides changed the manifest to this value.
     Changed(Value),
 }
 
 /// The input of [`render`].
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// The placement.
+    /// The placement that the manifests belong to.
     pub placement: PlacementKey<'a>,
-    /// The cluster.
+    /// The cluster to render for.
     pub cluster: Cluster<'a>,
     /// The overrides in the order in which they are applied: ClusterResourceOverrides by name, then ResourceOverrides
     /// by namespace and name. So ResourceOverrides take precedence.
     pub overrides: &'a [Override<'a>],
     /// Which objects the placement can contain.
     pub scope: Scope<'a>,
-    /// What a namespaced placement can contain, and what ResourceEnvelopes and ResourceOverrides in any placement can
-    /// contain or change.
+    /// The limits on namespaced placements, and on ResourceEnvelopes and ResourceOverrides in any placement.
     pub confinement: &'a Confinement,
 }
 
 /// Applies the overrides. Returns one entry per part, in order.
 ///
-/// Overrides apply one after the other: for each, the rules that match the cluster in order, and for each rule, the
-/// patches in order. After a Delete, later rules and overrides no longer see the object.
+/// Overrides, their matching rules and the patches of each rule all apply in order. After a Delete, later rules and
+/// overrides are skipped for that object.
 ///
 /// # Errors
-/// All errors, in order; there is at least one. The cluster then gets nothing new.
+/// Returns all errors in order, and at least one. The cluster then keeps its current version.
 pub fn render(view: &View<'_>, parts: &[Part<'_>]) -> Result<Vec<Rendered>, Vec<RenderError>> {
     let mut errors = scope::check(view, parts);
     let effective = overrides::effective(view, &mut errors);

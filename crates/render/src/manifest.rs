@@ -1,4 +1,4 @@
-//! A manifest in the form in which it is delivered.
+//! Manifests as they are delivered to member clusters.
 
 use std::sync::Arc;
 
@@ -15,18 +15,18 @@ use windlass_status::digest::Digest;
 pub struct ManifestId {
     /// API group; empty means the core group.
     pub group: String,
-    /// API version.
+    /// API version without the group, such as `v1`.
     pub version: String,
-    /// Kind.
+    /// The object's kind, such as `Deployment`.
     pub kind: String,
     /// Namespace; none for cluster-scoped objects.
     pub namespace: Option<String>,
-    /// Name.
+    /// The object's `metadata.name`.
     pub name: String,
 }
 
 impl ManifestId {
-    /// The identifier for any version of the object. Remembered facts are stored under it.
+    /// Returns the ID with an empty version, for use as a key that is the same in all API versions.
     #[must_use]
     pub fn any_version(&self) -> Self {
         Self {
@@ -35,7 +35,7 @@ impl ManifestId {
         }
     }
 
-    /// The apiVersion, as in manifests.
+    /// Returns the `apiVersion`, such as `apps/v1`.
     #[must_use]
     pub fn api_version(&self) -> String {
         GroupVersion::gv(&self.group, &self.version).api_version()
@@ -54,23 +54,23 @@ impl std::fmt::Display for ManifestId {
 /// Why a manifest can't be delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// The reason shown.
+    /// The reason in the object's status condition.
     pub reason: ManifestReason,
-    /// The error, and what to do.
+    /// What went wrong, and how to fix it.
     pub message: String,
 }
 
 /// The hub's object that a manifest was made from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
-    /// The start of its UID. A recreated object has another one.
+    /// The first 8 characters of the object's UID, which show whether it was recreated.
     pub uid: String,
-    /// Its generation; none if only the snapshot is known, or if its kind has no generations.
+    /// The object's generation. `None` if only the snapshot is known, or if the kind has no generations.
     pub generation: Option<i64>,
 }
 
 impl Source {
-    /// From a UID, or the start of one.
+    /// Creates a source from a full or shortened UID.
     #[must_use]
     pub fn new(uid: &str, generation: Option<i64>) -> Self {
         Self {
@@ -80,29 +80,29 @@ impl Source {
     }
 }
 
-/// A manifest.
+/// One object to deliver to a cluster, with its digest and origin.
 #[derive(Clone, Debug)]
 pub struct Manifest {
-    /// Which object.
+    /// Identifies the object on the cluster.
     pub id: ManifestId,
     /// The object as it was selected.
     pub object: Value,
-    /// Digest of the object.
+    /// The digest of `object`, used to detect changes.
     pub digest: Digest,
-    /// Why it can't be delivered, if it can't.
+    /// Set if the manifest can't be delivered.
     pub problem: Option<Problem>,
-    /// The part of the snapshot that contains it, numbered from 0.
+    /// The index of the snapshot part that contains the manifest.
     pub part: usize,
-    /// The envelope that contains it.
+    /// The envelope that contains the manifest, if any.
     pub envelope: Option<Arc<EnvelopeIdentifier>>,
-    /// The hub itself has created the content of that envelope.
+    /// Whether the hub rendered the envelope from an Addon.
     pub vouched: bool,
-    /// The hub's object from which it was made, if that is known. It is part of neither the object nor its digest.
+    /// The hub object that the manifest was made from, if known. It does not affect `object` or `digest`.
     pub source: Option<Source>,
 }
 
 impl Manifest {
-    /// Reads an object in a snapshot.
+    /// Creates the manifest for an object in a snapshot. Sets `problem` if the apiVersion, kind or name is missing.
     #[must_use]
     pub fn of_snapshot(object: Value) -> Self {
         let text = |pointer: &str| {
@@ -137,7 +137,7 @@ impl Manifest {
         }
     }
 
-    /// The manifest with its part and envelope.
+    /// Sets the snapshot part and the envelope that contain the manifest.
     #[must_use]
     pub fn from(mut self, part: usize, envelope: Option<Arc<EnvelopeIdentifier>>) -> Self {
         self.part = part;
@@ -145,14 +145,14 @@ impl Manifest {
         self
     }
 
-    /// The manifest with the object that it was made from.
+    /// Sets the hub object that the manifest was made from.
     #[must_use]
     pub fn made_from(mut self, source: Option<Source>) -> Self {
         self.source = source;
         self
     }
 
-    /// The manifest with whether the hub itself has created the content of its envelope.
+    /// Sets whether the hub rendered the envelope.
     #[must_use]
     pub const fn vouched(mut self, vouched: bool) -> Self {
         self.vouched = vouched;
@@ -182,9 +182,9 @@ fn problem(id: &ManifestId, object: &Value) -> Option<Problem> {
     })
 }
 
-/// Whether the hub itself, or the fleet, needs an object on members. No placement can contain such an object, because
-/// it could remove or extend the hub's rights, or remove the fleet's kinds. The name is sufficient: the server
-/// ensures that a CustomResourceDefinition is named after its group.
+/// Whether Windlass itself needs this object on member clusters. No placement may contain such an object, because it
+/// could change the hub's rights or remove the fleet's CRDs. Checking a CRD's name is enough, because the API server
+/// requires the name to end in the group.
 #[must_use]
 pub fn is_own(id: &ManifestId) -> bool {
     match (id.group.as_str(), id.kind.as_str()) {
@@ -212,7 +212,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn identities() {
+    fn manifest_id_is_read_from_the_object() {
         let manifest = Manifest::of_snapshot(json!({
             "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a", "namespace": "n"}}));
         assert_eq!(manifest.id.to_string(), "Deployment n/a");
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn problems() {
+    fn manifest_without_kind_or_name_is_invalid() {
         for (object, reason) in [
             (json!({}), ManifestReason::DecodingErred),
             (

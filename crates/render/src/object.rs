@@ -1,26 +1,26 @@
-//! The identity of a manifest's object.
+//! The identity of an object, and the scope of built-in kinds.
 
 use std::fmt;
 
 use serde_json::Value;
 
-/// The identity of a manifest, as far as it has one.
+/// An object's group, version, kind, namespace and name, borrowed from its manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectId<'a> {
     /// API group; empty means the core group.
     pub group: &'a str,
-    /// API version.
+    /// API version without the group, such as `v1`.
     pub version: &'a str,
-    /// Kind.
+    /// The object's kind, such as `Deployment`.
     pub kind: &'a str,
     /// Namespace; none for cluster-scoped objects.
     pub namespace: Option<&'a str>,
-    /// Name.
+    /// The object's `metadata.name`.
     pub name: &'a str,
 }
 
 impl<'a> ObjectId<'a> {
-    /// Reads the identity. Missing parts are empty.
+    /// Reads the ID from a manifest. Missing fields become empty strings.
     #[must_use]
     pub fn of(object: &'a Value) -> Self {
         let text = |pointer: &str| {
@@ -50,7 +50,7 @@ impl fmt::Display for ObjectId<'_> {
     }
 }
 
-/// Whether a kind that every cluster has is cluster-scoped; none for other kinds.
+/// Whether a built-in kind is cluster-scoped. Returns `None` for unknown API groups.
 #[must_use]
 pub fn is_cluster_scoped(group: &str, kind: &str) -> Option<bool> {
     let cluster = match group {
@@ -78,7 +78,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn identities() {
+    fn object_id_is_read_from_the_manifest() {
         let object = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a", "namespace": "n"}});
         let id = ObjectId::of(&object);
         assert_eq!((id.group, id.version), ("apps", "v1"));
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn scopes() {
+    fn scope_is_known_only_for_built_in_kinds() {
         for (group, kind, expected) in [
             ("", "Namespace", Some(true)),
             ("", "ConfigMap", Some(false)),

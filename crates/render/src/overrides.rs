@@ -1,4 +1,4 @@
-//! Which overrides apply to a placement, an object or a cluster.
+//! Matches overrides against placements, objects and clusters.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +17,10 @@ use crate::subject::{PlacementKey, Subject};
 use crate::variables::substitute;
 use crate::{Cluster, View};
 
-/// An override of either kind.
+/// A ClusterResourceOverride or a ResourceOverride.
 #[derive(Clone, Debug)]
 pub struct Override<'a> {
-    /// Its snapshot.
+    /// The namespace and name of the override's snapshot.
     pub name: OverrideName,
     pub(crate) placement: Option<&'a PlacementRef>,
     selectors: Selectors<'a>,
@@ -34,7 +34,7 @@ enum Selectors<'a> {
 }
 
 impl<'a> Override<'a> {
-    /// A ClusterResourceOverride.
+    /// Wraps the spec of a ClusterResourceOverride. `snapshot` is the name of its snapshot.
     #[must_use]
     pub fn of_cluster(snapshot: &str, spec: &'a ClusterResourceOverrideSpec) -> Self {
         Self {
@@ -48,7 +48,7 @@ impl<'a> Override<'a> {
         }
     }
 
-    /// A ResourceOverride.
+    /// Wraps the spec of a ResourceOverride. `snapshot` is the name of its snapshot.
     #[must_use]
     pub fn of_namespace(
         namespace: &'a str,
@@ -66,7 +66,7 @@ impl<'a> Override<'a> {
         }
     }
 
-    /// Whether it applies to this placement:
+    /// Whether the override applies to this placement:
     ///
     /// | `spec.placement` | ClusterResourceOverride | ResourceOverride |
     /// |---|---|---|
@@ -81,7 +81,8 @@ impl<'a> Override<'a> {
         }
     }
 
-    /// The placement of a reference; none if the reference can't match any.
+    /// Resolves `spec.placement` to a key. Returns `None` if a ClusterResourceOverride refers to a namespaced
+    /// placement.
     pub(crate) fn resolved(&self, reference: &'a PlacementRef) -> Option<PlacementKey<'a>> {
         let namespace = match (
             reference.scope.unwrap_or(ResourceScope::Cluster),
@@ -105,7 +106,7 @@ impl<'a> Override<'a> {
         }
     }
 
-    /// Its subjects: the placement that it refers to, if any, otherwise the objects that it selects.
+    /// Returns the override's index keys: the placement that it refers to, or else the objects that it selects.
     #[must_use]
     pub fn subjects(&self) -> Vec<Subject<'a>> {
         if let Some(reference) = self.placement {
@@ -134,7 +135,7 @@ impl<'a> Override<'a> {
         subjects
     }
 
-    /// Whether it selects this object:
+    /// Whether the override selects this object:
     ///
     /// | selector of | selects |
     /// |---|---|
@@ -166,8 +167,8 @@ impl<'a> Override<'a> {
         }
     }
 
-    /// Whether any of its rules matches the cluster. A rule with an invalid selector counts as matching, so that the
-    /// error is reported where the rule may be intended.
+    /// Whether any rule matches the cluster. A rule with an invalid selector matches every cluster, so that the error
+    /// is reported wherever the rule may have been meant to apply.
     #[must_use]
     pub fn matches(&self, cluster: Cluster<'_>) -> bool {
         self.rules
@@ -175,7 +176,7 @@ impl<'a> Override<'a> {
             .any(|rule| rule_matches(rule, cluster).unwrap_or(true))
     }
 
-    /// Whether its author has the same rights on the hub as the hub has on members.
+    /// Whether this is a ClusterResourceOverride. Only administrators write those, so they are not confined.
     pub(crate) const fn is_administrators(&self) -> bool {
         matches!(self.selectors, Selectors::Cluster(_))
     }
@@ -185,8 +186,9 @@ fn is_namespace(term: &ResourceSelectorTerm) -> bool {
     term.group.is_empty() && term.version == "v1" && term.kind == "Namespace"
 }
 
-/// No selector matches no cluster; no terms match every cluster; otherwise any term can match, by labels. A term
-/// without a label selector matches nothing, because overrides can't select by properties.
+/// Whether any term of the rule's selector matches the cluster's labels. A missing selector matches no cluster, and an
+/// empty list of terms matches all. A term without a label selector matches nothing, because overrides can't select by
+/// properties.
 fn rule_matches(rule: &OverrideRule, cluster: Cluster<'_>) -> Result<bool, SelectorError> {
     let Some(selector) = &rule.cluster_selector else {
         return Ok(false);
@@ -203,14 +205,14 @@ fn rule_matches(rule: &OverrideRule, cluster: Cluster<'_>) -> Result<bool, Selec
     Ok(any)
 }
 
-/// The parts of an override that apply on one cluster.
+/// The rules of an override that match one cluster.
 pub(crate) struct Effective<'a> {
     pub source: &'a Override<'a>,
     /// The matching rules, with their indexes.
     pub rules: Vec<(usize, &'a OverrideRule)>,
 }
 
-/// The overrides that have an effect on the cluster, in order. One that can't be read is an error.
+/// Returns the overrides with rules that match the cluster, in order. Adds an error for each invalid selector.
 pub(crate) fn effective<'a>(view: &View<'a>, errors: &mut Vec<RenderError>) -> Vec<Effective<'a>> {
     let mut all = Vec::new();
     for source in view.overrides.iter().filter(|o| o.is_for(view.placement)) {
@@ -237,8 +239,8 @@ pub(crate) fn effective<'a>(view: &View<'a>, errors: &mut Vec<RenderError>) -> V
     all
 }
 
-/// The effect of the overrides on a cluster, as variables of its digest: empty if they have none. Equal effects
-/// render equally, whatever the names of the snapshots and their effects elsewhere.
+/// Summarizes the effect of the overrides on a cluster, as input for the binding's digest. The map is empty if no rule
+/// matches. Equal maps give equal manifests, regardless of snapshot names and of rules for other clusters.
 #[must_use]
 pub fn effects(
     overrides: &[Override<'_>],

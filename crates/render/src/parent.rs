@@ -1,6 +1,6 @@
-//! Which placement an AppliedWork belongs to. The AppliedWorks of ClusterResourcePlacement `ns.x` and
-//! ResourcePlacement `ns/x` would have the same name. Labels on the AppliedWork identify its placement, and the other
-//! placement uses a name with a hash.
+//! Determines which placement an AppliedWork belongs to. The AppliedWorks of ClusterResourcePlacement `ns.x` and
+//! ResourcePlacement `ns/x` would have the same name. So labels identify the placement that has this name, and the
+//! other placement uses a name with a hash.
 
 use kube_core::ObjectMeta;
 use kube_core::ResourceExt;
@@ -11,40 +11,41 @@ use windlass_status::digest::Digest;
 /// The facts about a placement that determine the name of its AppliedWork.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parent {
-    /// The placement.
+    /// The placement's namespace and name.
     pub placement: ObjectKey,
-    /// The placement of the other scope whose AppliedWork would have the same name, if there can be one.
+    /// Set if the name could collide with that of a placement in the other scope.
     pub rival: Option<Rival>,
 }
 
 /// Whether another placement may claim the same AppliedWork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rival {
-    /// There may be one at some time.
+    /// No such placement exists now, but one could be created.
     Possible,
-    /// There is one.
+    /// Such a placement exists.
     Present,
-    /// There is or was one, and according to the hub's Works, the usual name belongs to it.
+    /// The hub's Works show that the other placement has the usual name. It may have been deleted since.
     Wins,
-    /// According to the hub's Works, the usual name does not belong to it, whatever the labels on the cluster say.
+    /// The hub's Works show that the other placement does not have the usual name. This overrides the cluster's labels.
     Loses,
 }
 
 impl Parent {
-    /// The usual name of the AppliedWork.
+    /// Returns the name of the AppliedWork when there is no collision.
     #[must_use]
     pub fn usual_name(&self) -> String {
         names::work(&self.placement.namespace, &self.placement.name)
     }
 
-    /// The name that it uses if the usual one belongs to another placement.
+    /// Returns the name to use if the usual name belongs to another placement.
     #[must_use]
     pub fn hashed_name(&self) -> String {
         names::hashed(&self.usual_name(), &unique(&self.placement))
     }
 
-    /// Whether an AppliedWork of the usual name belongs to this placement. If it has no labels, it was written by an
-    /// earlier version or another implementation. It then belongs to the cluster-scoped placement.
+    /// Whether an AppliedWork with the usual name belongs to this placement. Earlier hub versions and other
+    /// implementations set no labels. If both placements exist, an unlabelled AppliedWork belongs to the cluster-scoped
+    /// one.
     pub fn owns(&self, work: &AppliedWork) -> bool {
         match whose(work) {
             Some(placement) => placement == self.placement,
@@ -65,7 +66,7 @@ impl Parent {
     }
 }
 
-/// Distinguishes placements whose names would otherwise be equal: 8 hexadecimal digits.
+/// Returns 8 hexadecimal digits that distinguish placements whose generated names would collide.
 #[must_use]
 pub fn unique(placement: &ObjectKey) -> String {
     let mut text = Digest::of_bytes(placement.to_string().as_bytes()).to_string();
@@ -98,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_placements_with_one_name_each_knows_its_own() {
+    fn labels_identify_the_owner_when_applied_work_names_collide() {
         let parent = |placement: ObjectKey, rival| Parent { placement, rival };
         let of_cluster = |rival| parent(ObjectKey::cluster("web.shop"), Some(rival));
         let of_namespace = |rival| parent(ObjectKey::namespaced("web", "shop"), Some(rival));

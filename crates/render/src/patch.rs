@@ -94,8 +94,8 @@ fn apply(
     guard.after(object)
 }
 
-/// Why no override can change a path: it is part of the object's identity, of the data by which the hub tracks it, or
-/// of its status.
+/// Returns an error message if overrides may not change this path. They can't change the object's identity, its status,
+/// or metadata other than labels and annotations.
 fn out_of_bounds(path: &Pointer) -> Option<String> {
     let tokens: Vec<_> = path
         .tokens()
@@ -121,7 +121,7 @@ fn out_of_bounds(path: &Pointer) -> Option<String> {
     Some(what.to_owned())
 }
 
-/// Why an operation is not possible, according to how much of its path exists.
+/// Explains why a patch operation failed, by finding the first segment of its path that does not exist.
 fn explain(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
     let mut here = object;
     let mut so_far = String::new();

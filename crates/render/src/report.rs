@@ -1,4 +1,4 @@
-//! From the result of a delivery to the status of the binding.
+//! Turns the result of a delivery into the binding's conditions and its list of failed objects.
 
 use std::sync::Arc;
 
@@ -13,21 +13,21 @@ use windlass_status::conditions::{NewCondition, status};
 use crate::availability::Availability;
 use crate::manifest::{ManifestId, Problem};
 
-/// Maximum number of listed objects.
+/// The maximum number of failed objects in a binding's status.
 const LIMIT: usize = 100;
 
 /// The result for one manifest.
 #[derive(Debug, Clone)]
 pub struct ManifestOutcome {
-    /// The object.
+    /// Identifies the object on the cluster.
     pub id: ManifestId,
-    /// The envelope that contains it.
+    /// The envelope that contains the manifest, if any.
     pub envelope: Option<Arc<EnvelopeIdentifier>>,
-    /// Why it is not applied.
+    /// Set if the manifest is not applied.
     pub problem: Option<Problem>,
-    /// Its availability after it was applied.
+    /// The object's availability after it was applied.
     pub available: Option<Availability>,
-    /// Generation of the member's object; 0 if there is no object, or if it has none.
+    /// The live object's generation. 0 if the object does not exist or has no generation.
     pub generation: i64,
     /// The member's object after it was applied, if requested.
     pub live: Option<Arc<DynamicObject>>,
@@ -45,7 +45,7 @@ pub struct Summary<'a> {
 #[deprecated(note = "use `Summary`")]
 pub type Told<'a> = Summary<'a>;
 
-/// An object with a problem.
+/// An object that is not applied or not available.
 pub struct Failure<'a> {
     id: &'a ManifestId,
     envelope: Option<&'a EnvelopeIdentifier>,
@@ -55,7 +55,7 @@ pub struct Failure<'a> {
     generation: i64,
 }
 
-/// Summarizes the result. Messages name the first object in order, so that they stay stable.
+/// Builds the Applied and Available conditions. A message names the first object in sort order, so that it is stable.
 #[must_use]
 pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
     let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(failure).collect();
@@ -100,7 +100,7 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
     Summary { conditions, failed }
 }
 
-/// Objects that are no longer desired but still exist.
+/// Returns the message suffix for objects that are no longer placed but still exist.
 fn left(leftovers: &[String]) -> String {
     let Some(first) = leftovers.first() else {
         return String::new();
@@ -160,8 +160,8 @@ fn available(
     }
 }
 
-/// Objects that are available although nothing runs, because their spec requests that. The word is the reason of a
-/// condition of Components. Reasons of bindings are defined by the API, so it can appear only in the message.
+/// Returns the message suffix for objects that are scaled to zero. Components report this as a condition's reason, but
+/// the API fixes the reasons of bindings, so here it can only be part of the message.
 fn scaled_to_zero(manifests: &[ManifestOutcome]) -> String {
     let is_zero = |m: &&ManifestOutcome| m.available == Some(Availability::ScaledToZero);
     let zero = || manifests.iter().filter(is_zero).map(|m| &m.id);
@@ -202,7 +202,7 @@ fn failure(manifest: &ManifestOutcome) -> Option<Failure<'_>> {
 }
 
 impl Summary<'_> {
-    /// The list for the binding. The times of unchanged entries stay.
+    /// Builds the binding's `failedPlacements`. Entries that were already failing keep their transition times.
     #[must_use]
     pub fn failed_placements(
         &self,
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn rows() {
+    fn binding_conditions_reflect_the_worst_manifest_outcome() {
         use Availability::{Available, NotTrackable, NotYet};
         use BindingReason as R;
         use ManifestReason::{ManifestApplyFailed, PreparingToProcess};
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_says_so_itself() {
+    fn failed_object_reports_its_own_failure_message() {
         let why = "ConfigurationInvalid: Secret shop/openai is not there; create it";
         let manifests = [
             manifest("a", None, Some(Availability::Failed(why.into()))),
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_scaled_to_zero_is_available_and_shows() {
+    fn scaled_to_zero_objects_are_available_and_named_in_the_message() {
         use Availability::{Available, NotTrackable, ScaledToZero};
         let message = |available: &[Availability]| {
             let names = ["a", "b", "c"];
@@ -427,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_name_the_first_in_order() {
+    fn messages_name_the_first_object_in_sort_order() {
         let failed = Some(ManifestReason::ManifestApplyFailed);
         let manifests = [manifest("b", failed, None), manifest("a", failed, None)];
         let message = &super::conditions(&manifests, &[]).conditions[0].3;
@@ -444,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn failed_placements_are_sorted_bounded_and_keep_their_times() {
+    fn failed_placements_are_sorted_capped_and_keep_transition_times() {
         let failed = Some(ManifestReason::ManifestApplyFailed);
         let manifests = (0..150)
             .rev()

@@ -1,9 +1,8 @@
-//! Which version of which placement an AppliedWork contains, and whether the hub can replace it.
+//! Records the placement and version in an AppliedWork, and decides whether the hub may replace that version.
 //!
-//! A hub that was restored from a backup or reinstalled may know only an older state than the one on a cluster. It
-//! must neither restore an old version nor delete objects that it does not know yet. So an AppliedWork records the
-//! placement (its UID), and the index and hash of its snapshot. Before the hub changes anything, it compares this
-//! with its own snapshots. See [`judge`].
+//! After a restore or a reinstall, the hub's state may be older than a cluster's. The hub must then neither roll the
+//! cluster back nor delete objects that it does not know. So an AppliedWork records the placement's UID, and the index
+//! and hash of its snapshot. Before the hub changes anything, [`judge`] compares them with the hub's snapshots.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,10 +11,10 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::work::AppliedWork;
 use windlass_status::digest::Digest;
 
-/// Number of recorded characters of a snapshot's hash. They are enough to distinguish the snapshots of one placement.
+/// How many characters of a snapshot's hash are recorded. This is enough to tell one placement's snapshots apart.
 const HASH_DIGITS: usize = 8;
-/// An AppliedWork without a record belongs to another placement if it is older than the placement by more than this.
-/// The clocks of two clusters are assumed to differ by less.
+/// The maximum assumed clock skew between clusters. An AppliedWork without a recorded version belongs to another
+/// placement if it predates the current placement by more than this.
 const CLOCKS_DIFFER: SignedDuration = SignedDuration::from_mins(10);
 
 /// A version of a placement.
@@ -33,25 +32,25 @@ pub struct Revision {
     pub generation: i64,
 }
 
-/// The content of the field `digest` in the status of an AppliedWork: the digest of the desired state that was
-/// applied completely, and the version. The form is `DIGEST/UID/INDEX/HASH/BINDING/GENERATION`. The digest is missing
-/// while the version is not applied completely. `/taking` at the end means that the placement is still taking over
-/// objects of another one. Records from before versions were recorded contain only a digest.
+/// The parsed `status.digest` of an AppliedWork, in the format `DIGEST/UID/INDEX/HASH/BINDING/GENERATION`.
+///
+/// `DIGEST` is empty until the version is fully applied. The suffix `/taking` means that the placement is still taking
+/// over another placement's objects. Earlier hub versions wrote only the digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     /// Digest of the desired state that was applied completely.
     pub digest: Option<String>,
-    /// The version.
+    /// The version on the cluster. `None` in records from earlier hub versions.
     pub revision: Option<Revision>,
-    /// The cluster had something else before, which is not completely replaced yet.
+    /// The placement is taking over existing objects, and has not finished yet.
     pub is_taking: bool,
 }
 
-/// The last part of a record if [`Record::is_taking`].
+/// The suffix that encodes [`Record::is_taking`].
 const TAKING: &str = "taking";
 
 impl Record {
-    /// The record for a desired state.
+    /// Creates a record, and shortens the snapshot's hash and the binding's UID.
     #[must_use]
     pub fn new(digest: Option<Digest>, revision: &Revision) -> Self {
         let mut revision = revision.clone();
@@ -64,7 +63,7 @@ impl Record {
         }
     }
 
-    /// Parses a record.
+    /// Parses the `status.digest` of an AppliedWork. If the index is missing or invalid, the record has no revision.
     #[must_use]
     pub fn parse(text: &str) -> Self {
         let mut parts = text.split('/');
@@ -86,8 +85,7 @@ impl Record {
         }
     }
 
-    /// The record without the parts that are specific to the cluster's own binding. It is equal for all clusters with
-    /// the same content.
+    /// Clears the binding's UID and generation, so that clusters with the same content have equal records.
     #[must_use]
     pub fn content(mut self) -> Self {
         if let Some(revision) = &mut self.revision {
@@ -97,14 +95,14 @@ impl Record {
         self
     }
 
-    /// The record of an AppliedWork.
+    /// Reads the record of an AppliedWork. The record is empty if `status.digest` is not set.
     #[must_use]
     pub fn of(work: &AppliedWork) -> Self {
         text_of(work).map(Self::parse).unwrap_or_default()
     }
 }
 
-/// The text of the record in an AppliedWork.
+/// Returns the unparsed record of an AppliedWork.
 #[must_use]
 pub fn text_of(work: &AppliedWork) -> Option<&str> {
     work.status.as_ref()?.digest.as_deref()
@@ -131,34 +129,34 @@ impl fmt::Display for Record {
     }
 }
 
-/// The facts about a placement with which the hub assesses the content of a cluster.
+/// The hub's knowledge of a placement, which [`judge`] compares with the record on a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
-    /// The desired version.
+    /// The version that the cluster should have.
     pub wanted: Revision,
-    /// Further digests of the same desired state, because the hash of a snapshot may have been computed in another
+    /// Other digests of the same desired state. They exist because a snapshot's hash may have been computed in another
     /// way.
     pub equal: Vec<Digest>,
     /// Hashes of the placement's snapshots, by index.
     pub snapshots: BTreeMap<u64, String>,
     /// When the placement was created.
     pub created: Option<Timestamp>,
-    /// When the hub first reported on the cluster, if that is known.
+    /// When the hub first reported a status for the cluster, if known.
     pub reported: Option<Timestamp>,
-    /// The record whose replacement somebody has accepted.
+    /// The record that a user has allowed the hub to replace.
     pub accepted: Option<String>,
-    /// The record for which the cluster was left unchanged last time.
+    /// The record that last made the hub leave the cluster unchanged.
     pub kept: Option<String>,
 }
 
 /// What the hub can do with the existing objects of a placement on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// They belong to this placement: change them, and delete those that the placement no longer selects.
+    /// The objects belong to this placement. Update them, and delete those that it no longer selects.
     Ours,
-    /// The placement takes them over: change them, but delete nothing.
+    /// The placement takes the objects over. Update them, but delete nothing.
     Taken,
-    /// Leave them unchanged.
+    /// Leave the objects unchanged.
     Kept(Unknown),
 }
 
@@ -171,12 +169,12 @@ pub enum Unknown {
     Placement,
 }
 
-/// The first matching row for the record of an AppliedWork:
+/// Decides whether the hub may change the objects of an AppliedWork. The first matching row applies:
 ///
 /// | the record | standing |
 /// |---|---|
 /// | nothing was applied yet | ours |
-/// | exactly the record whose replacement somebody has accepted | taken |
+/// | exactly the record that a user has allowed the hub to replace | taken |
 /// | the desired state, from another placement | taken |
 /// | the desired state | ours |
 /// | the record for which the cluster was left unchanged before | kept |
@@ -184,7 +182,7 @@ pub enum Unknown {
 /// | a later generation of the binding than the hub has | kept |
 /// | a snapshot that this placement has or had: the index is lower than the latest, and the hash matches if the snapshot still exists | ours |
 /// | a later snapshot, or one with another hash | kept |
-/// | no version, and the first report (or the AppliedWork, if there was no report) is older than the placement: with a digest | kept |
+/// | no version, but a digest; the first report (or else the AppliedWork) is older than the placement | kept |
 /// | the same without a digest: it belongs to another implementation | taken |
 /// | a version of this placement that is still taking over earlier objects | taken |
 /// | no version | ours |
@@ -204,7 +202,7 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
     }
     let is_foreign = match (&record.revision, known.reported) {
         (Some(revision), _) => revision.placement_uid != known.wanted.placement_uid,
-        // Both times are by the hub's clock.
+        // Both times come from the hub's clock, so there is no skew.
         (None, Some(reported)) => known.created.is_some_and(|created| reported < created),
         (None, None) => is_older(work, known.created),
     };
@@ -236,7 +234,8 @@ impl Known {
         let latest = self.snapshots.last_key_value().map(|(index, _)| *index);
         match self.snapshots.get(&revision.index) {
             Some(hash) => hash.starts_with(&revision.hash),
-            // Old snapshots are deleted. The desired one existed a moment ago.
+            // The hub deletes old snapshots, so a missing index is known unless it is above both the latest and the
+            // desired one.
             None => Some(revision.index) <= latest || revision.index <= self.wanted.index,
         }
     }
@@ -249,10 +248,10 @@ fn is_older(work: &AppliedWork, placement: Option<Timestamp>) -> bool {
         .is_some_and(|(created, placement)| placement.duration_since(created.0) > CLOCKS_DIFFER)
 }
 
-/// The hub does not know the version on a cluster, so it has changed nothing there.
+/// Reports that the hub left a cluster unchanged because it does not know the version there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kept {
-    /// The reason.
+    /// Whether the version or the whole placement is unknown.
     pub why: Unknown,
     /// The record of the AppliedWork. To replace it, pass it in [`Known::accepted`].
     pub record: String,

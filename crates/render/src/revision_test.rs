@@ -19,7 +19,7 @@ fn revision(uid: &str, index: u64, hash: &str) -> Revision {
     }
 }
 
-/// An AppliedWork that was created after an hour, with one object.
+/// Builds an AppliedWork with one object, created one hour after the epoch.
 fn work(record: Option<&str>) -> AppliedWork {
     let mut work = AppliedWork::default();
     work.metadata.creation_timestamp = Some(Time(Timestamp::from_second(HOUR).unwrap()));
@@ -42,7 +42,7 @@ fn known() -> Known {
 }
 
 #[test]
-fn what_a_hub_may_do_with_what_is_there() {
+fn hub_replaces_known_versions_and_keeps_unknown_ones() {
     let record = |content: &str, uid: &str, index: u64, hash: &str| {
         Record::new(Some(digest(content)), &revision(uid, index, hash)).to_string()
     };
@@ -116,9 +116,8 @@ fn what_a_hub_may_do_with_what_is_there() {
     );
 }
 
-/// A take-over that has started continues, and deletes nothing until it is complete.
 #[test]
-fn a_take_over_goes_on() {
+fn unfinished_takeover_resumes_unless_the_version_is_unknown() {
     let mut record = Record::new(None, &revision("mine", 3, "cccccccc"));
     record.is_taking = true;
     let text = record.to_string();
@@ -131,9 +130,9 @@ fn a_take_over_goes_on() {
     assert_eq!(judged(&later), Standing::Kept(Unknown::Version));
 }
 
-/// The hub was restored to a time in the middle of a rollout, or before a change of overrides.
+/// The hub was restored from a backup taken during a rollout, or before overrides changed.
 #[test]
-fn a_binding_tells_what_no_snapshot_does() {
+fn newer_binding_generation_counts_as_an_unknown_version() {
     let mut later = revision("mine", 3, "cccccccc");
     later.generation = 8;
     let mut of_another = later.clone();
@@ -153,7 +152,7 @@ fn a_binding_tells_what_no_snapshot_does() {
 }
 
 #[test]
-fn without_a_record_the_older_one_tells() {
+fn applied_work_without_a_version_is_attributed_by_age() {
     let young = Known {
         created: Some(Timestamp::from_second(3 * HOUR).unwrap()),
         ..known()
@@ -182,12 +181,12 @@ fn without_a_record_the_older_one_tells() {
 }
 
 #[test]
-fn a_cluster_is_left_alone_until_somebody_accepts_that_very_version() {
+fn unknown_version_is_kept_until_its_exact_record_is_accepted() {
     let text = Record::new(Some(digest("new")), &revision("mine", 5, "eeeeeeee")).to_string();
     let live = work(Some(&text));
     let judged = |known: &Known| judge(&live, digest("wanted"), known);
     let mut later = known();
-    // The hub numbers its next snapshots above the ones that it has seen.
+    // The hub gives new snapshots higher indexes than any that it has seen on clusters.
     later.snapshots.insert(7, "ffffffff".into());
     later.wanted = revision("mine", 7, "ffffffff");
     assert_eq!(
@@ -204,7 +203,7 @@ fn a_cluster_is_left_alone_until_somebody_accepts_that_very_version() {
 }
 
 #[test]
-fn a_record_is_read_as_it_was_written() {
+fn record_round_trips_through_its_string_form() {
     let full = Record::new(Some(digest("a")), &revision("u-1", 4, "0123456789"));
     let begun = Record::new(None, &revision("u-1", 4, "01234567"));
     let plain = Record {

@@ -1,7 +1,8 @@
-//! Which objects a placement can contain. The content of a namespaced placement is written by users with rights in
-//! one namespace of the hub, but is applied with the hub's rights on members. The same is true for a ResourceEnvelope
-//! or a ResourceOverride in a ClusterResourcePlacement: the administrator chose the namespace, but not what others
-//! write there later.
+//! Decides which manifests and patches are confined to a namespace.
+//!
+//! Users with rights in one hub namespace write the content of a namespaced placement, but the hub applies it with its
+//! own rights. The same is true for a ResourceEnvelope or a ResourceOverride in a ClusterResourcePlacement: the
+//! administrator selected the namespace, but does not control what others write there later.
 
 use serde_json::Value;
 
@@ -14,13 +15,13 @@ use crate::{Part, View};
 /// What a placement can contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope<'a> {
-    /// Everything.
+    /// A ClusterResourcePlacement can contain cluster-scoped objects, and objects in any namespace.
     Cluster,
-    /// Objects in this namespace.
+    /// A ResourcePlacement can contain only objects in this namespace.
     Namespace(&'a str),
 }
 
-/// Errors for objects that the placement must not contain.
+/// Returns an error for each object that the placement must not contain.
 pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     let refused = parts.iter().filter_map(|part| {
         let why = refusal(view.scope, view.confinement, part)?;
@@ -38,7 +39,7 @@ pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     refused.collect()
 }
 
-/// Why a placement must not contain an object; none if it may.
+/// Returns why a placement must not contain an object, or `None` if it may.
 #[must_use]
 pub fn refusal(scope: Scope<'_>, confinement: &Confinement, part: &Part<'_>) -> Option<String> {
     match confinement.object(author(scope, part)?, part.object) {
@@ -48,8 +49,8 @@ pub fn refusal(scope: Scope<'_>, confinement: &Confinement, part: &Part<'_>) -> 
     }
 }
 
-/// Whether the author of a manifest may have rights only in a namespace, so that the hub's own checks may not have
-/// covered its content.
+/// Whether the manifest's author may have rights in only one namespace. The hub's admission may not have checked such a
+/// manifest.
 #[must_use]
 pub fn is_confined(scope: Scope<'_>, part: &Part<'_>) -> bool {
     author(scope, part).is_some()
@@ -64,7 +65,7 @@ fn author<'a>(scope: Scope<'a>, part: &Part<'a>) -> Option<&'a str> {
     }
 }
 
-/// Protects what an override by somebody who is not an administrator must not change.
+/// Checks that a ResourceOverride's patch changes no protected field. ClusterResourceOverrides are not checked.
 pub struct PatchGuard<'a> {
     before: Option<(&'a Confinement, Value)>,
 }
@@ -98,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_wrote_a_manifest_says_how_far_it_may_reach() {
+    fn namespaced_placements_and_user_resource_envelopes_are_confined() {
         let cluster = EnvelopeIdentifier::default();
         let namespaced = EnvelopeIdentifier {
             namespace: Some("web".to_owned()),

@@ -1,21 +1,21 @@
-//! Subjects connect overrides with the placements that they apply to, so that the hub need not compare all with all.
+//! Index keys that link overrides to placements, so that the hub need not compare every override with every placement.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::object::ObjectId;
 
-/// A placement of either kind.
+/// Identifies a ClusterResourcePlacement or a ResourcePlacement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PlacementKey<'a> {
     /// Namespace of a ResourcePlacement; none for a ClusterResourcePlacement.
     pub namespace: Option<&'a str>,
-    /// Its name.
+    /// The placement's `metadata.name`.
     pub name: &'a str,
 }
 
-/// A subject of an override, or of a placement that needs overrides. If an override applies to a placement and
-/// selects one of its objects, the two have a common subject. The reverse need not be true.
+/// An index key of an override or a placement. If an override applies to a placement and selects one of its objects,
+/// the two share a subject. Sharing a subject does not imply that the override applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject<'a> {
     /// One placement to which the override refers.
@@ -26,11 +26,11 @@ pub enum Subject<'a> {
     Object {
         /// API group; empty means the core group.
         group: &'a str,
-        /// API version.
+        /// API version without the group, such as `v1`.
         version: &'a str,
-        /// Kind.
+        /// The object's kind, such as `ClusterRole`.
         kind: &'a str,
-        /// Name.
+        /// The object's `metadata.name`.
         name: &'a str,
     },
 }
@@ -54,7 +54,7 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// For indexes: equal subjects have equal texts.
+/// Formats the subject as an index key. Equal subjects give equal strings.
 impl fmt::Display for Subject<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -86,9 +86,9 @@ mod tests {
         spec
     }
 
-    /// A lookup by subjects finds the same as a search through all.
+    /// So an index lookup finds every override that a full scan would find.
     #[test]
-    fn what_is_for_a_placement_and_selects_something_has_a_subject_in_common() {
+    fn matching_override_and_placement_share_an_index_key() {
         let objects = [
             ("v1", "Namespace", None, "app"),
             ("v1", "ConfigMap", Some("app"), "web"),

@@ -2,7 +2,7 @@
 
 use crate::manifest::ManifestId;
 
-/// An object of a kind in version v1.
+/// Returns an ID with version v1 and no name.
 pub(crate) fn id(group: &str, kind: &str) -> ManifestId {
     ManifestId {
         group: group.into(),

@@ -1,4 +1,4 @@
-//! Variables in patch values.
+//! Substitutes cluster variables in the values of override patches.
 
 use serde_json::{Map, Value};
 
@@ -50,7 +50,7 @@ fn in_text(text: &str, cluster: Cluster<'_>) -> Result<String, String> {
             done.extend(std::iter::repeat_n('$', dollars));
             continue;
         }
-        // Two of them stand for one. A remaining one belongs to the variable.
+        // `$$` is a literal `$`. An odd `$` that remains starts the variable.
         done.extend(std::iter::repeat_n('$', dollars / 2));
         if dollars % 2 == 1 {
             let (value, after) = variable(rest, cluster)?;
@@ -62,7 +62,7 @@ fn in_text(text: &str, cluster: Cluster<'_>) -> Result<String, String> {
     Ok(done)
 }
 
-/// The value of the variable at the start of `text`, and the text after it.
+/// Returns the value of the variable at the start of `text`, and the text after it.
 fn variable<'a>(text: &'a str, cluster: Cluster<'a>) -> Result<(&'a str, &'a str), String> {
     if let Some(after) = text.strip_prefix(NAME) {
         return Ok((cluster.name, after));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn rows() {
+    fn variables_are_substituted_unless_escaped() {
         for (text, expected) in [
             ("${MEMBER-CLUSTER-NAME}", "east"),
             (
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn everywhere_in_a_value_and_nowhere_else() {
+    fn variables_are_substituted_in_keys_and_nested_strings() {
         let value =
             json!({"${MEMBER-CLUSTER-NAME}": ["${MEMBER-CLUSTER-LABEL-KEY-env}", 1, true, null]});
         assert_eq!(
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_label_or_brace_error_names_the_variable() {
         for (text, expected) in [
             (
                 "${MEMBER-CLUSTER-LABEL-KEY-none}",
@@ -158,13 +158,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_text_without_reserved_names_stays(text in "[$a-z{}\\-A-L]{0,20}") {
+        fn text_without_variables_is_unchanged(text in "[$a-z{}\\-A-L]{0,20}") {
             prop_assert_eq!(on_east(&json!(text)), Ok(json!(text)));
         }
 
-        /// Texts, some with variables: the intended text and its written form.
+        /// Builds an expected text and its escaped form from the same random pieces.
         #[test]
-        fn any_text_can_be_written(parts in proptest::collection::vec(0..5usize, 0..6)) {
+        fn escaping_can_express_any_literal_text(parts in proptest::collection::vec(0..5usize, 0..6)) {
             let pieces = ["$", "x", "{MEMBER-CLUSTER-NAME}", "{MEMBER-CLUSTER-LABEL-KEY-", "east"];
             let (mut meant, mut written) = (String::new(), String::new());
             let mut dollars = 0;
@@ -174,7 +174,7 @@ mod tests {
                     dollars += 1;
                     continue;
                 }
-                // Every $ before a reserved name is doubled; a variable is one more.
+                // Double every `$` before a reserved name. A variable adds one more `$`.
                 let variable = part == "east";
                 let times = if reserved || variable { 2 * dollars } else { dollars };
                 meant.push_str(&"$".repeat(dollars));

@@ -1,4 +1,4 @@
-//! The problems of a container.
+//! Diagnoses one container: image pulls, start errors, crashes and failing probes.
 
 use windlass_api::cause::Cause;
 
@@ -6,14 +6,14 @@ use super::context::{Context, SHORT_WAIT};
 use super::objects::{Container, ContainerStatus, Event, Pod, Probe, Terminated, Waiting};
 use super::{Finding, wording};
 
-/// The kubelet forgets a container's crashes after it has run for this many seconds.
+/// The kubelet resets a container's crash back-off after it has run for this many seconds.
 const BACK_OFF_RESET: i64 = 600;
 /// A container that is ready and has run for this many seconds has recovered.
 const RECOVERED: i64 = 60;
 /// The exit codes of a container that the kubelet has stopped: a clean shutdown, SIGKILL and SIGTERM.
 const STOPPED: [i32; 3] = [0, 137, 143];
 
-/// One container of a Pod.
+/// The container being diagnosed.
 struct Subject<'a> {
     pod: &'a Pod,
     spec: &'a Container,
@@ -46,7 +46,8 @@ pub(super) fn is_past_set_up(status: &ContainerStatus) -> bool {
     !status.state.waiting.as_ref().is_some_and(waits)
 }
 
-/// Why a Pod has failed that does not restart its containers. Its sidecars were only stopped with it.
+/// Finds the exit that failed a Pod that does not restart its containers. Skips sidecars, because they were only
+/// stopped together with the Pod.
 pub(super) fn final_exit(pod: &Pod) -> Option<Finding> {
     pod.statuses().find_map(|status| {
         let spec = spec_of(pod, status).filter(|spec| !is_sidecar(spec))?;
@@ -102,7 +103,7 @@ fn start_failed(spec: &Container, reason: &str) -> Finding {
     Finding::new(Cause::StartFailed, text)
 }
 
-/// An exit that was not the program's own.
+/// Reports an exit that the program did not choose: an OOM kill or a start error.
 fn abnormal(spec: &Container, exit: &Terminated) -> Option<Finding> {
     match exit.reason.as_str() {
         "OOMKilled" => {
@@ -126,7 +127,7 @@ impl Subject<'_> {
         Some(self.context.age(running.started_at).unwrap_or(0))
     }
 
-    /// The last exit of a container that keeps exiting. The result is the same in each phase of the loop.
+    /// Returns the last exit of a container in a crash loop. The result is the same in each phase of the loop.
     fn repeated_exit(&self) -> Option<&Terminated> {
         let (status, was_restarting) = (self.status, self.context.was_restarting);
         let last = status.last_state.terminated.as_ref();
@@ -167,7 +168,7 @@ impl Subject<'_> {
         Some(abnormal(self.spec, exit).or(killer).unwrap_or_else(crash))
     }
 
-    /// A container that has not passed its startup probe is still starting.
+    /// Reports a failing readiness probe. Skips a container that has not passed its startup probe yet.
     fn not_ready(&self) -> Option<Finding> {
         let probe = self.spec.readiness_probe.as_ref()?;
         let is_late = self.running_for()? >= probe.patience().max(SHORT_WAIT);
@@ -175,7 +176,7 @@ impl Subject<'_> {
         fails.then(|| self.probe_failed("readiness", probe))
     }
 
-    /// The events about failures of one of the container's probes.
+    /// Returns the failure events of the container's probe of this kind.
     fn failures(&self, kind: &str) -> impl Iterator<Item = &Event> {
         let field = format!("{{{}}}", self.spec.name);
         let events = self.context.evidence.events_of(&self.pod.metadata.uid);
@@ -187,7 +188,7 @@ impl Subject<'_> {
     }
 
     fn probe_failed(&self, kind: &str, probe: &Probe) -> Finding {
-        // The event of an exec probe contains the command's output.
+        // Skip the events of exec probes, because they contain the command's output.
         let events = self.failures(kind).filter(|_| probe.exec.is_none());
         let usual = events.max_by_key(|event| (event.occurrences(), event.last_seen()));
         let result = usual.and_then(|event| wording::probe_result(&event.message));

@@ -1,14 +1,12 @@
-//! The facts by which the Pods of a workload are judged.
-
 use jiff::Timestamp;
 
 use super::evidence::Evidence;
 use super::objects::Pod;
 
-/// The seconds that a Pod may wait for a node, or for an object that is applied with it.
+/// Seconds that a Pod may wait for a node, or for a Secret or ConfigMap that is applied with it, before it is reported.
 pub(super) const SHORT_WAIT: i64 = 10;
 
-/// What all Pods of a workload share.
+/// The inputs that are the same for diagnosing each Pod of a workload.
 pub(super) struct Context<'a> {
     pub evidence: &'a Evidence,
     pub is_job: bool,
@@ -20,7 +18,7 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// The seconds since a time.
+    /// Returns the seconds elapsed since `time`.
     pub fn age(&self, time: Option<Timestamp>) -> Option<i64> {
         time.map(|time| self.now.duration_since(time).as_secs())
     }

@@ -1,4 +1,4 @@
-//! The objects that belong to some workloads, from lists that may contain many others.
+//! Collects the revisions, Pods, claims and events of some workloads from lists that may contain many other objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use super::objects::{Claim, Event, Metadata, Pod, Revision};
 use super::workload::{Kind, Workload};
 
-/// A kind that a diagnosis reads. Owners come before the objects that they own, and must be added in this order.
+/// A kind that a diagnosis lists. Lists must be added to [`Evidence`] in this order, so that owners come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Source {
@@ -17,16 +17,16 @@ pub enum Source {
     ReplicaSets,
     /// The revisions of DaemonSets.
     ControllerRevisions,
-    /// Pods.
+    /// The Pods of all kinds of workloads.
     Pods,
-    /// PersistentVolumeClaims.
+    /// The PersistentVolumeClaims that unscheduled Pods may be waiting for.
     Claims,
-    /// Events.
+    /// The events of workloads and their Pods.
     Events,
 }
 
 impl Source {
-    /// Its resource, as in a URL or a role.
+    /// Returns the plural resource name, as used in URLs and RBAC rules.
     #[must_use]
     pub const fn resource(self) -> &'static str {
         match self {
@@ -38,7 +38,7 @@ impl Source {
         }
     }
 
-    /// What a status says if the hub may not list it.
+    /// Returns the status message for a hub that lacks permission to list this kind.
     #[must_use]
     pub fn missing_right(self) -> String {
         format!(
@@ -48,18 +48,18 @@ impl Source {
     }
 }
 
-/// See the module.
+/// The listed objects that a diagnosis is based on.
 #[derive(Debug, Default)]
 pub struct Evidence {
     /// The UIDs of the workloads, and of the objects that they own.
     uids: BTreeSet<String>,
-    /// By the UID of their controller.
+    /// Keyed by the UID of the owning workload.
     revisions: BTreeMap<String, Vec<Revision>>,
-    /// By the UID of their controller.
+    /// Keyed by the UID of the Pod's controller.
     pods: BTreeMap<String, Vec<Pod>>,
-    /// By the UID of their object.
+    /// Keyed by the UID of the involved object.
     events: BTreeMap<String, Vec<Event>>,
-    /// By namespace and name; none if they were not listed.
+    /// Keyed by namespace and name. `None` if claims were not listed.
     claims: Option<BTreeMap<(String, String), Claim>>,
     denied: BTreeSet<Source>,
 }
@@ -85,7 +85,7 @@ fn read<T: DeserializeOwned>(page: &str, add: impl FnMut(T)) -> serde_json::Resu
 }
 
 impl Evidence {
-    /// Empty evidence about these workloads.
+    /// Creates empty evidence that collects the objects of these workloads.
     #[must_use]
     pub fn about(workloads: &[&Workload]) -> Self {
         let mut evidence = Self::default();
@@ -94,7 +94,7 @@ impl Evidence {
         evidence
     }
 
-    /// Whether the diagnosis of a workload needs a list, given the lists before it.
+    /// Whether diagnosing `workload` requires listing `source`, given the lists added so far.
     #[must_use]
     pub fn needs(&self, source: Source, workload: &Workload) -> bool {
         let waits = |pod: &&Pod| !pod.is_scheduled() && pod.claims().next().is_some();
@@ -139,7 +139,7 @@ impl Evidence {
         }
     }
 
-    /// Records that the hub has no right to list a kind.
+    /// Records that the hub lacks permission to list a kind.
     pub fn deny(&mut self, source: Source) {
         self.denied.insert(source);
         if source == Source::Claims {
@@ -147,14 +147,14 @@ impl Evidence {
         }
     }
 
-    /// The UID of an object's controller, if the object belongs to one of the workloads.
+    /// If the object belongs to one of the workloads, remembers its UID and returns the UID of its controller.
     fn adopt(&mut self, metadata: &Metadata) -> Option<String> {
         let owner = metadata.controller().filter(|it| self.uids.contains(*it))?;
         self.uids.insert(metadata.uid.clone());
         Some(owner.to_owned())
     }
 
-    /// The most important list that a workload's diagnosis lacks.
+    /// Returns a kind that the diagnosis needs but the hub may not list. Pods take priority.
     pub(super) fn denied(&self, workload: &Workload) -> Option<Source> {
         let mut denied = self.denied.iter().copied();
         let other = denied.find(|source| self.needs(*source, workload));
@@ -188,7 +188,7 @@ impl Evidence {
         self.events.get(uid).map_or(&[], Vec::as_slice)
     }
 
-    /// The claims of a Pod by name, with none for a missing one. None if claims were not listed.
+    /// Returns each claim name of a Pod with its claim, if that exists. Returns `None` if claims were not listed.
     pub(super) fn claims_of<'a>(&self, pod: &'a Pod) -> Option<Vec<(&'a str, Option<&Claim>)>> {
         let claims = self.claims.as_ref()?;
         let key = |name: &str| (pod.metadata.namespace.clone(), name.to_owned());

@@ -156,7 +156,6 @@ fn time<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Timestamp>, D::Erro
 }
 
 impl Metadata {
-    /// The UID of the object's controller.
     pub fn controller(&self) -> Option<&str> {
         let mut owners = self.owner_references.iter();
         let owner = owners.find(|owner| owner.controller == Some(true))?;
@@ -165,7 +164,7 @@ impl Metadata {
 }
 
 impl Revision {
-    /// The number of a ControllerRevision or ReplicaSet. A rollback gives an old one the highest number.
+    /// Returns the revision number. A rollback gives an old ControllerRevision or ReplicaSet the highest number.
     pub fn number(&self) -> Option<i64> {
         let annotated = || self.metadata.annotations.revision.parse().ok();
         self.revision.or_else(annotated)
@@ -202,12 +201,12 @@ impl Pod {
 }
 
 impl Probe {
-    /// How many failures in a row the kubelet accepts.
+    /// The number of consecutive failures after which the kubelet considers the probe failed.
     pub fn threshold(&self) -> i64 {
         self.failure_threshold.unwrap_or(3).into()
     }
 
-    /// The seconds from a container's start until it has failed that often.
+    /// Seconds from the container's start until an always failing probe reaches its threshold.
     pub fn patience(&self) -> i64 {
         let period = i64::from(self.period_seconds.unwrap_or(10));
         i64::from(self.initial_delay_seconds) + period * self.threshold()

@@ -1,4 +1,4 @@
-//! The problems of a Pod before its containers run.
+//! Diagnoses one Pod: scheduling, volumes, the sandbox, and failure of the whole Pod.
 
 use windlass_api::cause::Cause;
 
@@ -6,9 +6,9 @@ use super::context::{Context, SHORT_WAIT};
 use super::objects::{Event, Pod};
 use super::{Finding, container, wording};
 
-/// The seconds that a Pod may wait for a volume or its network.
+/// Seconds that a Pod may wait for a volume or its network before it is reported.
 const LONG_WAIT: i64 = 20;
-/// The seconds that a volume may take to be provisioned for the node that the scheduler has chosen.
+/// Seconds allowed for provisioning a volume on the node that the scheduler has chosen.
 const PROVISIONING: i64 = 60;
 /// The kubelet repeats an event within this many seconds while its problem lasts.
 const REPEATED: i64 = 600;
@@ -28,7 +28,7 @@ pub(super) fn findings(pod: &Pod, context: &Context<'_>) -> Vec<Finding> {
     }
 }
 
-/// A failed Pod stays after its controller has replaced it. It then matters only to a Job.
+/// Reports a failed Pod. Failed Pods remain after they are replaced, so a replaced one is reported only for a Job.
 fn ended(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     if !context.is_job && pod.metadata.creation_timestamp < context.newest {
         return None;
@@ -52,7 +52,8 @@ fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     };
     let why = wording::scheduler(&verdict.message);
     let text = format!("can't be scheduled: {why}");
-    // A claim that waits for its first consumer is also unbound if the Pod fits on no node.
+    // A WaitForFirstConsumer claim also stays unbound if the Pod fits on no node, so blame the claim only if the
+    // scheduler does.
     if !wording::blames_claim(&why) {
         let finding = Finding::new(Cause::Unschedulable, text);
         return context.has_waited(pod, SHORT_WAIT).then_some(finding);
@@ -61,7 +62,7 @@ fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     context.has_waited(pod, LONG_WAIT).then_some(finding)
 }
 
-/// The first claim of a Pod that is missing or not bound.
+/// Reports the Pod's first claim that is missing or not bound.
 fn unbound(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     let mut claims = context.evidence.claims_of(pod)?.into_iter();
     let (name, claim) = claims.find(|(_, it)| it.is_none_or(|it| it.status.phase != "Bound"))?;
@@ -74,8 +75,8 @@ fn unbound(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     Some(Finding::new(Cause::ClaimNotBound, text))
 }
 
-/// What an event says about a Pod's volumes or sandbox. The messages of storage drivers and network plugins contain
-/// identifiers and the output of commands, so they stay on the cluster.
+/// Reports an event about the Pod's volumes or sandbox. Messages from storage drivers and network plugins are not
+/// copied, because they contain identifiers and command output.
 fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding> {
     let is_set_up =
         pod.holds("PodReadyToStartContainers") || pod.statuses().any(container::is_past_set_up);
@@ -102,7 +103,7 @@ fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding
     context.has_waited(pod, LONG_WAIT).then_some(finding)
 }
 
-/// The volume of the Pod that a message names. That of the ServiceAccount's token has another name in each Pod.
+/// Finds the Pod's volume that a message names. Skips the ServiceAccount token volume, whose name differs per Pod.
 fn volume_in(pod: &Pod, message: &str) -> String {
     let volumes = pod.spec.volumes.iter();
     let stable = volumes.filter(|volume| !volume.name.starts_with("kube-api-access-"));

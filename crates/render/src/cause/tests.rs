@@ -57,7 +57,7 @@ fn event(uid: &str, reason: &str, message: &str) -> Value {
         "message": message, "count": 3, "lastTimestamp": ago(5), "eventTime": null})
 }
 
-/// A workload with an old and a new revision.
+/// The inputs of a diagnosis. The workload has an old and a new revision.
 struct Case {
     workload: Workload,
     pods: Vec<Value>,
@@ -113,7 +113,7 @@ impl Case {
 }
 
 #[test]
-fn only_the_newest_pods_of_the_workload_count() {
+fn diagnosis_uses_only_pods_of_the_newest_revision() {
     let broken = waiting("ErrImagePull", "");
     let old = json!({"metadata": {"labels": {"controller-revision-hash": "old"}}});
     let deleted = json!({"metadata": {"deletionTimestamp": ago(1)}});
@@ -189,7 +189,7 @@ fn rejected_pods_are_reported_without_their_names() {
 }
 
 #[test]
-fn a_missed_deadline_is_the_cause_only_without_a_better_one() {
+fn progress_deadline_is_reported_only_if_no_pod_has_a_problem() {
     let late =
         json!({"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"});
     let mut case = Case::of("Deployment", &[]);
@@ -202,7 +202,7 @@ fn a_missed_deadline_is_the_cause_only_without_a_better_one() {
 }
 
 #[test]
-fn a_failed_job_keeps_its_cause_after_its_pods_are_deleted() {
+fn failed_job_keeps_its_diagnosis_after_its_pods_are_deleted() {
     let mut case = Case::of("Job", &[]);
     case.previous = Some(Finding::new(Cause::CrashLoop, "crashes"));
     assert_eq!(case.told(), "");
@@ -212,7 +212,7 @@ fn a_failed_job_keeps_its_cause_after_its_pods_are_deleted() {
 }
 
 #[test]
-fn a_missing_right_is_reported_unless_the_cause_is_known() {
+fn missing_list_permission_is_reported_unless_the_cause_is_known() {
     for (denied, reason, expected) in [
         (Source::Pods, "ErrImagePull", "Denied(Pods)"),
         (Source::ReplicaSets, "ErrImagePull", "Denied(ReplicaSets)"),
@@ -227,7 +227,7 @@ fn a_missing_right_is_reported_unless_the_cause_is_known() {
 }
 
 #[test]
-fn a_failed_workload_still_names_the_missing_right() {
+fn failed_workload_message_names_the_missing_permission() {
     let mut case = Case::of("Deployment", &[]);
     let late = json!({"status": {"conditions": [
         {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}]}});
@@ -240,7 +240,7 @@ fn a_failed_workload_still_names_the_missing_right() {
 }
 
 #[test]
-fn a_rejection_is_over_once_a_pod_of_any_template_was_created() {
+fn failed_create_event_is_ignored_after_a_pod_is_created() {
     for (seconds_ago, is_rejected) in [(200, false), (5, true)] {
         let mut case = Case::of("DaemonSet", &[owned("pod", "workload", "old")]);
         let rejected = event("workload", "FailedCreate", "exceeded quota: q");

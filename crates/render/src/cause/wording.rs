@@ -1,11 +1,11 @@
-//! Takes the stable part out of the messages of Kubernetes, for facts that have no field of their own. A message with
-//! an unknown form gives a less exact description. It never changes what the hub does.
+//! Extracts the stable parts of Kubernetes messages, for facts that have no field of their own. An unrecognized message
+//! only gives a less exact description; it never changes what the hub does.
 
 use windlass_api::text::fit_middle;
 
 use crate::availability::WHY_LIMIT;
 
-/// A message as one line of limited length, without a final full stop.
+/// Turns a message into one line of limited length, without a final full stop.
 pub(super) fn line(message: &str) -> String {
     let words: Vec<&str> = message.split_whitespace().collect();
     let mut line = words.join(" ").trim_end_matches('.').to_owned();
@@ -21,7 +21,7 @@ fn after<'a>(text: &'a str, mark: &str) -> &'a str {
     text.split_once(mark).map_or(text, |(_, end)| end)
 }
 
-/// Why admission rejects a Pod, without the Pod's name and the current use of a quota.
+/// Extracts why admission rejected a Pod. Drops the Pod's name and the current quota usage.
 pub(super) fn rejection(message: &str) -> String {
     let message = after(after(message, "Error creating: "), " failed error: ");
     let named = ["\" is forbidden: ", "\" is invalid: "]
@@ -35,13 +35,13 @@ pub(super) fn rejection(message: &str) -> String {
     line(quota.as_deref().unwrap_or(why))
 }
 
-/// The scheduler's message, without its attempts to make room.
+/// Returns the scheduler's message without the details about preemption and deallocation.
 pub(super) fn scheduler(message: &str) -> String {
     let message = before(message, " preemption: ");
     line(before(message, " no new claims to deallocate"))
 }
 
-/// Whether the scheduler waits for a claim.
+/// Whether the scheduler's message says that the Pod waits for a PersistentVolumeClaim.
 pub(super) fn blames_claim(message: &str) -> bool {
     let message = message.to_ascii_lowercase();
     message.contains("persistentvolumeclaim") || message.contains("persistent volumes to bind")
@@ -70,7 +70,7 @@ pub(super) fn is_about_probe(message: &str, kind: &str) -> bool {
     before(message, " probe ").eq_ignore_ascii_case(kind)
 }
 
-/// The result of a network probe, in fixed words. The message may contain the Pod's address and a response.
+/// Maps the result of a network probe to a fixed text, because the message may contain the Pod's IP and a response.
 pub(super) fn probe_result(message: &str) -> Option<String> {
     if let Some((_, rest)) = message.split_once("statuscode: ") {
         let code: u16 = rest.get(..3)?.parse().ok()?;

@@ -1,4 +1,4 @@
-//! What a workload's own status says.
+//! Reads the fields of a workload that a diagnosis needs.
 
 use kube_core::DynamicObject;
 use serde_json::Value;
@@ -8,17 +8,17 @@ use crate::availability::{
 };
 use crate::manifest::ManifestId;
 
-/// Whether a workload's Pods are worth a request.
+/// The state of a workload. It determines whether the hub lists the workload's Pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum State {
-    /// It is available, complete or suspended.
+    /// The workload is available, complete or suspended.
     Healthy,
-    /// It is a Job whose Pods are all ready.
+    /// A Job whose Pods are all ready.
     Running,
-    /// Some of its Pods are missing or not ready.
+    /// Some Pods are missing or not ready.
     Waiting,
-    /// It is a Job that has failed. Its Pods no longer change.
+    /// A Job that has failed. Its Pods no longer change.
     Failed,
 }
 
@@ -32,10 +32,10 @@ pub struct Workload {
     labels: String,
     pub(super) state: State,
     pub(super) is_observed: bool,
-    /// Its controller has created fewer Pods than it wants. A Deployment has `rejection` instead.
+    /// The controller has created fewer Pods than desired. Always false for a Deployment, which uses `rejection`.
     pub(super) lacks_pods: bool,
     pub(super) rejection: Option<String>,
-    /// Why a Deployment has given up.
+    /// Why a Deployment's rollout has stopped progressing.
     pub(super) failure: Option<String>,
 }
 
@@ -48,7 +48,7 @@ pub(super) enum Kind {
 }
 
 impl Workload {
-    /// None for other kinds.
+    /// Reads a live object. Returns `None` if it is not a workload, or has no namespace or UID.
     #[must_use]
     pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
         let count = |pointer| number(live, pointer);
@@ -94,19 +94,19 @@ impl Workload {
         })
     }
 
-    /// Whether its Pods are worth a request.
+    /// Returns the state, which determines whether the hub lists the workload's Pods.
     #[must_use]
     pub const fn state(&self) -> State {
         self.state
     }
 
-    /// Its namespace.
+    /// Returns the namespace that contains the workload and its Pods.
     #[must_use]
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
 
-    /// A label selector that matches its Pods and revisions, and maybe others.
+    /// Returns a label selector that matches the workload's Pods and revisions. It may match other objects, too.
     #[must_use]
     pub fn labels(&self) -> &str {
         &self.labels
@@ -130,7 +130,7 @@ fn wanted_by_job(live: &DynamicObject) -> i64 {
     let succeeded = number(live, "/status/succeeded");
     match spec["completions"].as_i64() {
         Some(completions) => parallelism.min(completions - succeeded),
-        // The first success ends a Job that works on a queue.
+        // A Job without `completions` starts no more Pods after the first success.
         None if succeeded > 0 => 0,
         None => parallelism,
     }
@@ -146,7 +146,7 @@ fn state_of_job(live: &DynamicObject, lacks_pods: bool) -> State {
     }
 }
 
-/// The condition's message names a ReplicaSet, and adds nothing to the reason.
+/// Describes a stalled rollout by the condition's reason. The message would only add the name of a ReplicaSet.
 fn stall(condition: &Value) -> String {
     let reason = condition["reason"].as_str().unwrap_or("unknown reason");
     format!("its rollout makes no progress ({reason})")

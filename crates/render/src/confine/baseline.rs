@@ -1,5 +1,5 @@
-//! Which values of pod security settings give a Pod more on its node than it has without them. Most manifests have a
-//! `securityContext` that only restricts the Pod, and that needs no permission.
+//! Recognizes pod security values that give a Pod extra access to its node. Most manifests have a `securityContext`
+//! that only restricts the Pod, and that needs no permission.
 
 use serde_json::Value;
 
@@ -20,15 +20,15 @@ const CAPABILITIES: [&str; 13] = [
     "SYS_CHROOT",
 ];
 
-/// Whether a pod security setting with this value gives a Pod more than the default.
+/// Whether this value of a pod security setting gives a Pod more access than the default.
 pub(super) fn exceeds(field: &str, value: &Value) -> bool {
     match field {
         "securityContext" => context_exceeds(value),
         "hostNetwork" | "hostPID" | "hostIPC" => *value == true,
         "hostPort" => value.is_number() && *value != 0,
-        // Its default, true, is the wider value.
+        // The default, true, is already the more permissive value.
         "hostUsers" => false,
-        // Labels and annotations.
+        // A field with a slash is the key of a label or annotation.
         _ if field.contains('/') => *value == "unconfined" || *value == "privileged",
         _ => is_set(value),
     }

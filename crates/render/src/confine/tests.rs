@@ -1,4 +1,4 @@
-//! Attempts by a user with rights in one namespace.
+//! Tests the limits for a user with rights in one namespace.
 
 use proptest::prelude::*;
 use serde_json::json;
@@ -22,7 +22,7 @@ fn allowing(list: &str) -> Confinement {
 const RBAC: &str = "rbac.authorization.k8s.io/v1";
 
 #[test]
-fn objects() {
+fn namespaced_placement_rejects_outside_and_privileged_objects() {
     for (what, object, allowed, carried) in [
         ("its own", object("v1", "ConfigMap", "web"), "", true),
         (
@@ -114,7 +114,7 @@ fn objects() {
 }
 
 #[test]
-fn kinds() {
+fn rbac_kinds_require_the_rbac_privilege() {
     let rbac = "rbac.authorization.k8s.io";
     for (group, kind, allowed, expected) in [
         ("", "ConfigMap", "", true),
@@ -128,7 +128,7 @@ fn kinds() {
 }
 
 #[test]
-fn changes() {
+fn override_cannot_change_identity_or_privileged_fields() {
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": {"name": "x", "namespace": "web", "labels": {"a": "b"}},
         "spec": {"replicas": 1, "template": {"spec": {
@@ -403,7 +403,7 @@ fn changes() {
 }
 
 #[test]
-fn leaving_out() {
+fn removing_rbac_or_quota_objects_requires_the_privilege() {
     for (api_version, kind, allowed, expected) in [
         ("v1", "ConfigMap", "", true),
         ("networking.k8s.io/v1", "NetworkPolicy", "", true),
@@ -421,7 +421,7 @@ fn leaving_out() {
 }
 
 #[test]
-fn the_flag() {
+fn privilege_list_accepts_both_separators_and_rejects_unknown_words() {
     assert_eq!(
         allowing(" rbac; pod-security "),
         allowing("pod-security,rbac")
@@ -435,7 +435,7 @@ fn the_flag() {
     );
 }
 
-/// Any small document whose fields come from those that matter.
+/// Generates small JSON values, with field names that the pod security check looks at.
 fn a_document() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![Just(json!(true)), Just(json!("x")), Just(json!(1))];
     leaf.prop_recursive(4, 24, 3, |inner| {
@@ -460,9 +460,8 @@ fn a_document() -> impl Strategy<Value = Value> {
 }
 
 proptest! {
-    /// Every accepted change keeps all pod security settings.
     #[test]
-    fn no_setting_slips_through(before in a_document(), after in a_document()) {
+    fn accepted_changes_preserve_pod_security_settings(before in a_document(), after in a_document()) {
         let wrap = |spec: &Value| json!({"apiVersion": "v1", "kind": "Thing",
             "metadata": {"name": "x", "namespace": "web"}, "spec": spec});
         let (before, after) = (wrap(&before), wrap(&after));
@@ -472,9 +471,8 @@ proptest! {
         prop_assert!(allowing("").change(&before, &before).is_ok());
     }
 
-    /// Accepted objects are in the namespace, whatever they contain and whatever is allowed.
     #[test]
-    fn nothing_outside_is_carried(
+    fn accepted_objects_are_always_in_the_placement_namespace(
         namespace in "[a-c]", of in proptest::option::of("[a-c]"), kind in "ConfigMap|Namespace|Role|ClusterRole",
         group in "v1|rbac.authorization.k8s.io/v1", list in "(rbac|pod-security|)",
     ) {

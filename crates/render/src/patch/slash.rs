@@ -4,9 +4,9 @@ use json_patch::jsonptr::{Pointer, PointerBuf};
 use serde_json::Value;
 use windlass_api::overrides::JsonPatchOperator;
 
-/// Fields that map keys to plain values, in every kind. All that follows them in a path is one key.
+/// Fields that are flat maps in every kind. The rest of a path after such a field is one key.
 const FLAT: [&str; 4] = ["labels", "annotations", "matchLabels", "nodeSelector"];
-/// Fields that do so in some kinds. There, only a domain at the start shows that the rest is one key.
+/// Fields that are flat maps only in some kinds. The rest of a path is one key only if it starts with a domain.
 const FLAT_WITH_DOMAIN: [&str; 7] = [
     "selector",
     "limits",
@@ -17,7 +17,7 @@ const FLAT_WITH_DOMAIN: [&str; 7] = [
     "overhead",
 ];
 
-/// The path that the author probably meant, and what else it needs. None if no key seems to contain a slash.
+/// Suggests the escaped path, and reports if that would fail, too. Returns `None` if no key seems to contain a slash.
 pub(super) fn advice(path: &Pointer, op: JsonPatchOperator, object: &Value) -> Option<String> {
     let given: Vec<String> = path
         .tokens()
@@ -39,7 +39,7 @@ pub(super) fn advice(path: &Pointer, op: JsonPatchOperator, object: &Value) -> O
     })
 }
 
-/// The keys of a path, with those joined that seem to be one.
+/// Returns the keys of a path, joining the segments that seem to form one key.
 fn meant(mut rest: &[String], object: &Value) -> Vec<String> {
     let (mut keys, mut here) = (Vec::<String>::new(), object);
     while !rest.is_empty() {
@@ -56,7 +56,7 @@ fn meant(mut rest: &[String], object: &Value) -> Vec<String> {
     keys
 }
 
-/// How many of the next segments are one key of `field`, whose value is `here`.
+/// Returns how many segments of `rest` form the next key. `here` is the value of the parent field `field`.
 fn key_length(field: &str, here: &Value, rest: &[String]) -> usize {
     let has = |length: &usize| here.get(rest[..*length].join("/")).is_some();
     if let Some(length) = (2..=rest.len()).rfind(has) {
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_advice_has_the_path_that_works() {
+    fn advice_suggests_the_path_with_escaped_slashes() {
         for (op, path, key, meant) in [
             (
                 Add,
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_mistake_is_named_too() {
+    fn advice_reports_if_the_escaped_path_also_fails() {
         for (op, path, end) in [
             (
                 Add,
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn other_mistakes_get_no_such_advice() {
+    fn other_path_errors_get_no_advice_about_slashes() {
         for path in [
             "/metadata/annotations/a",
             "/metadata/annotations/a.io~1b",

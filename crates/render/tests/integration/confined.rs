@@ -1,5 +1,5 @@
-//! From a snapshot to the content of a cluster: whatever a namespaced placement, its envelopes and overrides contain,
-//! the result has nothing outside the namespace, and nothing that grants rights.
+//! Tests that a namespaced placement never renders objects outside its namespace or RBAC objects, regardless of its
+//! envelopes and overrides.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use proptest::prelude::*;
@@ -21,7 +21,7 @@ const KINDS: [(&str, &str, bool); 7] = [
     ("example.com/v1", "Thing", false),
 ];
 
-/// Half of the objects are harmless; otherwise the result would almost always be empty.
+/// Generates manifests, about half of them allowed. Otherwise almost every render would be rejected.
 fn a_manifest() -> impl Strategy<Value = Value> {
     let kind = prop_oneof![Just(KINDS[0]), proptest::sample::select(KINDS.to_vec())];
     let namespace = prop_oneof![
@@ -34,7 +34,7 @@ fn a_manifest() -> impl Strategy<Value = Value> {
     })
 }
 
-/// An object of a snapshot: an envelope of either kind, or a manifest as it is.
+/// Generates an object of a snapshot: an envelope of either kind, or a plain manifest.
 fn an_object() -> impl Strategy<Value = Value> {
     let envelope = |kind: &'static str, namespace: Option<&'static str>| {
         proptest::collection::vec(a_manifest(), 1..3).prop_map(move |all| {
@@ -55,7 +55,7 @@ fn an_object() -> impl Strategy<Value = Value> {
     ]
 }
 
-/// A patch of any relevant field of objects named `a` or `b`.
+/// Generates an override that patches one field of an object named `a` or `b`.
 fn a_source() -> impl Strategy<Value = Source> {
     let path = proptest::sample::select(vec![
         "/data/a",
@@ -79,7 +79,7 @@ fn a_source() -> impl Strategy<Value = Source> {
     })
 }
 
-/// Everything that a cluster gets; none if it gets nothing new.
+/// Returns the rendered objects, or `None` if unpacking or rendering fails.
 fn gets(objects: Vec<Value>, sources: &[Source]) -> Option<Vec<Value>> {
     let opened = open(objects, &|_| None);
     if !opened.problems.is_empty() {
@@ -91,7 +91,7 @@ fn gets(objects: Vec<Value>, sources: &[Source]) -> Option<Vec<Value>> {
         .map(|part| Part {
             object: &part.object,
             envelope: part.envelope.as_deref(),
-            // The mark for the hub's own renders gives a namespaced placement no more rights.
+            // Even an envelope that the hub rendered gives a namespaced placement no extra rights.
             vouched: true,
         })
         .collect();
@@ -123,7 +123,7 @@ fn gets(objects: Vec<Value>, sources: &[Source]) -> Option<Vec<Value>> {
 
 proptest! {
     #[test]
-    fn what_comes_out_is_of_the_namespace_and_gives_no_rights(
+    fn namespaced_placement_never_renders_outside_or_rbac_objects(
         objects in proptest::collection::vec(an_object(), 1..3),
         sources in proptest::collection::vec(a_source(), 0..3),
     ) {
@@ -137,9 +137,9 @@ proptest! {
     }
 }
 
-/// The property is not trivial: harmless objects appear in the result, with changes.
+/// Shows that the property above does not pass only because every render is rejected.
 #[test]
-fn what_is_harmless_comes_out() {
+fn allowed_object_is_rendered_with_its_override() {
     let harmless = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
         "metadata": {"name": "e", "namespace": "app"}, "data": {"a": object()}});
     let change = ro(

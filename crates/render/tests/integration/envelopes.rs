@@ -1,4 +1,4 @@
-//! Envelopes, and what a namespaced placement can contain.
+//! Tests envelopes, and the limits on namespaced placements.
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -40,7 +40,7 @@ const ADMISSION: &str = "admissionregistration.k8s.io/v1";
 const RBAC: &str = "rbac.authorization.k8s.io/v1";
 
 #[test]
-fn manifests_stand_in_the_place_of_their_envelope() {
+fn envelope_is_replaced_by_its_manifests_in_key_order() {
     let hook = manifest(ADMISSION, "ValidatingWebhookConfiguration", None, "guard");
     let class = manifest("scheduling.k8s.io/v1", "PriorityClass", None, "high");
     let quota = manifest("v1", "ResourceQuota", Some("app"), "limit");
@@ -86,7 +86,7 @@ fn a_config_map_is_never_an_envelope() {
 }
 
 #[test]
-fn bad_content_is_named_by_envelope_and_key() {
+fn invalid_content_error_names_the_envelope_and_key() {
     let group = "placement.kubernetes-fleet.io/v1beta1";
     let cluster = "ClusterResourceEnvelope env";
     let namespaced = "ResourceEnvelope app/env";
@@ -189,9 +189,9 @@ fn bad_content_is_named_by_envelope_and_key() {
     assert_eq!(opened.problems, ["ClusterResourceEnvelope env has no data"]);
 }
 
-/// The clusters reject such an object, and apply the others.
+/// Clusters reject only the duplicate, and apply the other objects.
 #[test]
-fn one_object_holds_up_no_other() {
+fn duplicate_object_does_not_block_other_objects() {
     let class = |version: &str| {
         let version = format!("scheduling.k8s.io/{version}");
         manifest(&version, "PriorityClass", None, "high")
@@ -212,7 +212,7 @@ fn one_object_holds_up_no_other() {
             Some("ClusterResourceEnvelope env, key \"b\"".to_owned())
         ]
     );
-    // This includes objects that the placement selects itself, at any position.
+    // An object that the placement selects directly wins over one in an envelope, regardless of their order.
     assert_eq!(
         twice(vec![
             envelope(Some("app"), json!({"a": object()})),
@@ -220,7 +220,7 @@ fn one_object_holds_up_no_other() {
         ]),
         [Some("the placement itself".to_owned()), None]
     );
-    // Those without a name are not the same.
+    // Objects without a name are not duplicates of each other.
     let nameless = json!({"apiVersion": "v1", "kind": "ConfigMap",
         "metadata": {"generateName": "a-", "namespace": "app"}});
     let both = json!({"a": nameless, "b": nameless});
@@ -228,7 +228,7 @@ fn one_object_holds_up_no_other() {
 }
 
 #[test]
-fn overrides_reach_into_envelopes_and_not_at_them() {
+fn overrides_apply_to_envelope_contents_but_not_to_envelopes() {
     let opened = open(vec![envelope(Some("app"), json!({"a": object()}))]);
     let parts: Vec<Part<'_>> = opened
         .parts
@@ -288,9 +288,9 @@ const TEAM: PlacementKey<'_> = PlacementKey {
     name: "web",
 };
 
-/// Objects that a namespaced placement can't contain, and whether an administrator can allow them.
+/// Each row has an object, whether it is accepted by default, and whether it is accepted with all privileges.
 #[test]
-fn attacks_with_objects() {
+fn resource_placements_and_envelopes_reject_outside_and_rbac_objects() {
     let rows = [
         (object(), true, true),
         (
@@ -331,7 +331,7 @@ fn attacks_with_objects() {
             let result = render_in(TEAM, Scope::Namespace("app"), privileged, &object, &[]);
             assert_eq!(result.is_ok(), expected, "{privileged:?} {object}");
             assert!(render_in(WEB, Scope::Cluster, privileged, &object, &[]).is_ok());
-            // The author of a ResourceEnvelope is the same, regardless of who selects it.
+            // A ResourceEnvelope has the same limits when a ClusterResourcePlacement selects it.
             let of = |namespace: Option<&str>, type_| EnvelopeIdentifier {
                 name: "env".to_owned(),
                 namespace: namespace.map(str::to_owned),
@@ -354,10 +354,10 @@ fn attacks_with_objects() {
     }
 }
 
-/// Ways in which a patch could change rights or pod security. A ResourceOverride can use none of them, in a placement
-/// of either scope. A ClusterResourceOverride can use all, because an administrator writes it.
+/// The limit applies in placements of either scope. It does not apply to ClusterResourceOverrides, because
+/// administrators write those.
 #[test]
-fn attacks_with_patches() {
+fn resource_override_cannot_patch_rbac_or_pod_security() {
     let pod = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "app",
         "labels": {"pod-security.kubernetes.io/enforce": "restricted"}},
         "roleRef": {"name": "view"}, "subjects": [],
@@ -471,10 +471,10 @@ fn attacks_with_patches() {
     }
 }
 
-/// Removing an object is a change, too: a ResourceOverride can't remove what an administrator has placed to control
-/// the namespace, in a placement of either scope.
+/// An administrator places these objects to control the namespace, so removing one needs the same privilege as changing
+/// it.
 #[test]
-fn attacks_by_leaving_out() {
+fn resource_override_cannot_delete_rbac_or_quota_objects() {
     let rbac = "rbac.authorization.k8s.io/v1";
     for (api_version, kind, harmless) in [
         ("v1", "ConfigMap", true),
@@ -502,9 +502,9 @@ fn attacks_by_leaving_out() {
     }
 }
 
-/// The hub may render objects of an Addon for a reserved namespace, which no placement can select.
+/// An Addon may have objects in a reserved namespace, which no placement can select.
 #[test]
-fn a_render_of_the_hubs_holds_objects_for_other_namespaces() {
+fn addon_cluster_envelope_may_contain_namespaced_objects() {
     let config = |namespace| manifest("v1", "ConfigMap", namespace, "a");
     let role = manifest(RBAC, "ClusterRole", Some("kube-system"), "a");
     let rows = [

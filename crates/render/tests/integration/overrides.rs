@@ -1,4 +1,4 @@
-//! What overrides do to a manifest.
+//! Tests how overrides are matched and applied.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
@@ -19,7 +19,7 @@ fn data(sources: &[Source]) -> Value {
 }
 
 #[test]
-fn what_a_selector_selects() {
+fn selectors_match_objects_by_type_name_and_namespace() {
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "app"}});
     let elsewhere = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "other"}});
     let role = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "web"}});
@@ -50,7 +50,7 @@ fn what_a_selector_selects() {
         (c(namespace()), &object(), true),
         (c(namespace()), &elsewhere, false),
         (c(namespace()), &role, false),
-        // A selector for the name of a namespaced object does not match it.
+        // A ClusterResourceOverride can't select a namespaced object by name.
         (c(config_map()), &object(), false),
         (
             c(selector("example.com/v1", "Namespace", "app")),
@@ -83,7 +83,7 @@ fn what_a_selector_selects() {
 }
 
 #[test]
-fn which_placement_an_override_is_for() {
+fn placement_reference_limits_an_override_by_name_and_scope() {
     let pinned = |mut source: Source, scope: Option<&str>| {
         let reference = json!({"name": "web", "scope": scope});
         let reference = serde_json::from_value(reference).unwrap();
@@ -133,7 +133,7 @@ fn which_placement_an_override_is_for() {
 }
 
 #[test]
-fn which_cluster_a_rule_is_for() {
+fn rule_applies_if_any_selector_term_matches_the_cluster() {
     let term = |labels: Value| json!({"labelSelector": {"matchLabels": labels}});
     let rows = [
         (json!(null), false),
@@ -158,7 +158,7 @@ fn which_cluster_a_rule_is_for() {
             json!({"clusterSelectorTerms": [{"labelSelector": {}}]}),
             true,
         ),
-        // A selector that overrides don't support does not make the override apply everywhere.
+        // A term without a label selector matches no cluster.
         (json!({"clusterSelectorTerms": [{}]}), false),
         (
             json!({"clusterSelectorTerms": [{"propertySelector": {"matchExpressions": []}}]}),
@@ -183,10 +183,10 @@ fn which_cluster_a_rule_is_for() {
 }
 
 #[test]
-fn order_and_precedence() {
+fn later_patches_rules_and_overrides_take_precedence() {
     let to = |value: &str| json!([everywhere(json!([set("/data/a", json!(value))]))]);
     let a = |sources: &[Source]| data(sources)["a"].clone();
-    // Rules, and patches, in order; the last one wins.
+    // Rules and patches apply in order, so the last one wins.
     let twice = json!([
         where_label(
             "env",
@@ -218,7 +218,7 @@ fn order_and_precedence() {
 }
 
 #[test]
-fn delete_is_the_end() {
+fn delete_rule_drops_the_object_and_skips_later_patches() {
     let bad = || json!([everywhere(json!([{"op": "remove", "path": "/none"}]))]);
     for sources in [
         vec![ro("o", config_map(), json!([delete()]))],
@@ -240,7 +240,7 @@ fn delete_is_the_end() {
 }
 
 #[test]
-fn what_nothing_touches_is_shared() {
+fn unchanged_manifest_is_not_copied() {
     let same = json!([everywhere(json!([set("/data/a", json!("1"))]))]);
     for sources in [
         vec![],
@@ -258,7 +258,7 @@ fn what_nothing_touches_is_shared() {
                 json!([set("/data/a", json!("2"))])
             )]),
         )],
-        // A patch that changes nothing, too.
+        // A patch that changes nothing also returns `Same`.
         vec![ro("o", config_map(), same)],
     ] {
         assert_eq!(render_one(&object(), &sources).unwrap(), Rendered::Same);
@@ -266,7 +266,7 @@ fn what_nothing_touches_is_shared() {
 }
 
 #[test]
-fn variables_stand_for_the_cluster() {
+fn variables_are_substituted_in_patch_values_but_not_paths() {
     let patches = json!([
         set(
             "/data/at",
@@ -285,7 +285,7 @@ fn variables_stand_for_the_cluster() {
 }
 
 #[test]
-fn a_bad_patch_is_named_in_full() {
+fn patch_error_names_the_cluster_object_rule_and_path() {
     let rows = [
         (
             "remove",
@@ -409,7 +409,7 @@ fn a_bad_patch_is_named_in_full() {
 }
 
 #[test]
-fn a_variable_without_value_and_a_selector_that_cannot_be_read_are_named() {
+fn undefined_variable_and_invalid_selector_errors_name_the_rule() {
     let unset = json!([everywhere(json!([set(
         "/data/a",
         json!("${MEMBER-CLUSTER-LABEL-KEY-tier}")
@@ -448,19 +448,19 @@ fn effects_of(
 }
 
 #[test]
-fn effects_are_equal_where_the_rendering_is() {
+fn effects_digest_ignores_changes_that_do_not_affect_the_cluster() {
     let test = |v: &str| where_label("env", "test", json!([set("/data/a", json!(v))]));
     let prod = |v: &str| where_label("env", "prod", json!([set("/data/a", json!(v))]));
     let east =
         |rules: Value, snapshot| effects_of(&ro(snapshot, config_map(), rules), "east", &labels());
     let base = east(json!([test("1"), prod("2")]), "o-0");
     assert_eq!(base.len(), 1);
-    // A change for other clusters, under another name, changes nothing here.
+    // Rules for other clusters and the snapshot's name don't change this cluster's effects.
     assert_eq!(base, east(json!([test("9"), prod("2")]), "o-1"));
     assert_eq!(base, east(json!([prod("2")]), "o-2"));
     assert_ne!(base, east(json!([test("1"), prod("3")]), "o-3"));
     assert!(east(json!([test("1")]), "o-4").is_empty());
-    // A variable counts by its value.
+    // The effects depend on a variable's value, not on other labels or the cluster's name.
     let named = json!([everywhere(json!([set(
         "/data/a",
         json!("${MEMBER-CLUSTER-LABEL-KEY-zone}")
@@ -513,9 +513,9 @@ fn patches() -> impl Strategy<Value = Value> {
 }
 
 proptest! {
-    /// A patch never changes the identity of the object, and no input makes the renderer panic.
+    /// Also checks that no patch makes the renderer panic.
     #[test]
-    fn identity_stays(list in proptest::collection::vec(patches(), 1..5)) {
+    fn patches_never_change_object_identity(list in proptest::collection::vec(patches(), 1..5)) {
         let source = ro("o", config_map(), json!([everywhere(json!(list))]));
         if let Ok(Rendered::Changed(changed)) = render_one(&object(), &[source]) {
             let before = object();
@@ -525,9 +525,9 @@ proptest! {
         }
     }
 
-    /// Equal effects give equal results. The digest of a binding depends on that.
+    /// The digest of a binding relies on this.
     #[test]
-    fn equal_effects_render_equally(
+    fn equal_effects_digests_give_equal_manifests(
         first in proptest::collection::vec((any::<bool>(), 0..3u8), 1..4),
         second in proptest::collection::vec((any::<bool>(), 0..3u8), 1..4),
     ) {

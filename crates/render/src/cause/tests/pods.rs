@@ -1,4 +1,4 @@
-//! What each state of a Pod means.
+//! Tests the diagnosis for each state of a Pod.
 
 use super::*;
 
@@ -28,7 +28,7 @@ fn told(pod: Value, events: &[Value]) -> String {
 }
 
 #[test]
-fn containers_and_init_containers_give_their_cause() {
+fn container_and_init_container_failures_are_diagnosed() {
     let config = |message| waiting("CreateContainerConfigError", message);
     let start = |cause, why| {
         format!("{cause}: can't start container \"app\": {why} (CreateContainerConfigError)")
@@ -68,7 +68,7 @@ fn containers_and_init_containers_give_their_cause() {
 }
 
 #[test]
-fn each_phase_of_a_crash_loop_has_the_same_text() {
+fn crash_loop_message_is_the_same_in_every_phase() {
     let restarted = |status, count: i32, ready: bool| {
         with(
             status,
@@ -95,7 +95,7 @@ fn each_phase_of_a_crash_loop_has_the_same_text() {
 }
 
 #[test]
-fn probes_fail_after_their_threshold_and_keep_their_output() {
+fn probe_failures_are_reported_after_the_threshold_without_output() {
     let fails =
         |kind, result| format!("ProbeFailed: fails the {kind} probe of container \"app\"{result}");
     let status = "Readiness probe failed: HTTP probe failed with statuscode: 503, body: hunter2";
@@ -137,7 +137,7 @@ fn probes_fail_after_their_threshold_and_keep_their_output() {
 }
 
 #[test]
-fn events_explain_a_pod_whose_containers_are_not_created() {
+fn mount_and_sandbox_failures_are_diagnosed_from_events() {
     let setup = "MountVolume.SetUp failed for volume \"data\" : ";
     let missing = |what| format!("ConfigMissing: can't mount a volume: {what} (FailedMount)");
     let (map, key) = (
@@ -171,7 +171,7 @@ fn events_explain_a_pod_whose_containers_are_not_created() {
 }
 
 #[test]
-fn a_pod_without_a_node_waits_for_room_or_for_its_claim() {
+fn unscheduled_pod_reports_missing_capacity_or_an_unbound_claim() {
     let cpu = "0/3 nodes are available: 3 Insufficient cpu. no new claims to deallocate, preemption: 0/3 nodes";
     let no_room = "Unschedulable: can't be scheduled: 0/3 nodes are available: 3 Insufficient cpu";
     let unbound = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims.";
@@ -208,7 +208,7 @@ fn a_pod_without_a_node_waits_for_room_or_for_its_claim() {
 }
 
 #[test]
-fn a_failed_pod_that_was_replaced_matters_only_to_a_job() {
+fn replaced_failed_pod_is_reported_only_for_jobs() {
     let exited = "CrashLoop: has a failed Pod: container \"app\" exited with code 3";
     let evicted = "StartFailed: has a Pod that its node has rejected or stopped (Evicted)";
     for (kind, reason, is_replaced, expected) in [

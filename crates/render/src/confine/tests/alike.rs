@@ -1,11 +1,11 @@
-//! Selectors, envelopes and overrides give a user the same.
+//! Tests that selectors, envelopes and overrides require the same privileges.
 
 use serde_json::{Value, json};
 
 use super::{RBAC, allowing, object};
 
 #[test]
-fn a_guarded_kind_needs_the_same_permission_on_every_way() {
+fn placing_changing_and_removing_a_kind_need_the_same_privilege() {
     for (api_version, kind, field, needs) in [
         ("v1", "ResourceQuota", "spec", "quota"),
         ("v1", "LimitRange", "spec", "quota"),
@@ -50,7 +50,7 @@ fn context(fields: &Value) -> Value {
 }
 
 #[test]
-fn an_envelope_gives_a_pod_no_more_on_its_node_than_an_override() {
+fn envelopes_and_overrides_reject_the_same_privileged_pod_settings() {
     for pod in [
         json!({"hostNetwork": true}),
         json!({"hostPID": true}),
@@ -75,7 +75,7 @@ fn an_envelope_gives_a_pod_no_more_on_its_node_than_an_override() {
 }
 
 #[test]
-fn an_envelope_may_restrict_its_pods() {
+fn envelope_accepts_restrictive_pod_security_settings() {
     for pod in [
         json!({"hostNetwork": false, "hostUsers": false}),
         json!({"securityContext": {"runAsNonRoot": true, "fsGroup": 2000, "sysctls": []}}),
@@ -89,7 +89,7 @@ fn an_envelope_may_restrict_its_pods() {
 }
 
 #[test]
-fn an_envelope_can_not_bind_a_role_with_a_custom_kind() {
+fn enveloped_custom_resource_with_role_ref_requires_the_rbac_privilege() {
     let mut binding = object("example.com/v1", "Grant", "web");
     binding["roleRef"] = json!({"name": "admin"});
     let why = allowing("").enveloped(&binding).unwrap_err();

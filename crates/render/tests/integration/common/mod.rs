@@ -1,4 +1,4 @@
-//! What the suites share: overrides and clusters from JSON.
+//! Helpers that build overrides from JSON and render single objects.
 #![allow(
     clippy::unwrap_used,
     clippy::needless_pass_by_value,
@@ -14,9 +14,9 @@ use windlass_render::{
     Cluster, Confinement, Override, Part, PlacementKey, RenderError, Rendered, Scope, View, render,
 };
 
-/// An administrator allows namespaced placements nothing.
+/// A value of `--allowed-in-namespaced-placements` that grants no privilege.
 pub const REFUSED: &str = "";
-/// An administrator allows them everything that can be allowed.
+/// A value of `--allowed-in-namespaced-placements` that grants every privilege.
 pub const ALLOWED: &str = "rbac,pod-security,quota";
 
 pub const WEB: PlacementKey<'_> = PlacementKey {
@@ -80,12 +80,12 @@ pub fn set(path: &str, value: Value) -> Value {
     json!({"op": "add", "path": path, "value": value})
 }
 
-/// Leaves out everywhere.
+/// A Delete rule for every cluster.
 pub fn delete() -> Value {
     json!({"clusterSelector": {"clusterSelectorTerms": []}, "overrideType": "Delete"})
 }
 
-/// ConfigMap app/web.
+/// Returns the ConfigMap `app/web`.
 pub fn object() -> Value {
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "app"},
         "data": {"a": "1", "list": ["x"]}})
@@ -113,7 +113,7 @@ pub fn render_in(
     render_part(placement, scope, allowed, (object, None), sources)
 }
 
-/// Renders one object that may have come in an envelope.
+/// Renders one object, optionally as the content of an envelope.
 pub fn render_part(
     placement: PlacementKey<'_>,
     scope: Scope<'_>,
@@ -141,7 +141,7 @@ pub fn render_part(
     render(&view, &parts).map(|mut all| all.remove(0))
 }
 
-/// The object as it comes out.
+/// Returns the rendered object, or null if an override deletes it.
 pub fn result(object: &Value, sources: &[Source]) -> Value {
     match render_one(object, sources).unwrap() {
         Rendered::Same => object.clone(),
