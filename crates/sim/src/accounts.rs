@@ -1,4 +1,4 @@
-//! Tokens of ServiceAccounts, and whose token a request comes with.
+//! Issues ServiceAccount tokens, and authenticates requests that use them.
 
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use crate::refusal::Refusal;
 use crate::state::{At, State, Token, uid};
 use crate::store::Place;
 
-/// How long a token lives when nobody says otherwise, in seconds.
+/// The default lifetime of a token, in seconds.
 const LIFE: i64 = 3600;
 
 impl State {
-    /// Makes a token for an account; `seconds`: how long it lives, none means for ever.
+    /// Issues a token for the ServiceAccount whose UID is `account`. Without `seconds`, the token never expires.
     fn issue(
         &mut self,
         namespace: &str,
@@ -72,7 +72,7 @@ impl State {
         Ok(answer)
     }
 
-    /// Puts a token that does not expire into a Secret that asks for one.
+    /// Writes a non-expiring token into a Secret of type `kubernetes.io/service-account-token`, unless it has one.
     pub(crate) fn see_to_token(&mut self, place: &Place) {
         let Some(secret) = self.store.at(&place.resource, &place.key).map(Arc::clone) else {
             return;
@@ -109,7 +109,7 @@ impl State {
         });
     }
 
-    /// Whose token that is; none when it is not good any more.
+    /// Returns the token's user. Returns `None` if the token is unknown or expired, or its ServiceAccount was deleted.
     pub(crate) fn user(&self, token: &str) -> Option<String> {
         let found = self.tokens.get(token);
         let found = found.filter(|token| {

@@ -1,23 +1,22 @@
-//! The actions that roles allow.
+//! The attributes of a request that RBAC rules are matched against.
 
 use serde_json::Value;
 
 use crate::call::Path;
 use crate::kinds::text;
 
-/// What somebody wants to do.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Action {
     pub(crate) verb: String,
     pub(crate) group: String,
-    /// With its subresource, as in `pods/log`.
+    /// Includes the subresource, as in `pods/log`.
     pub(crate) resource: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
 }
 
 impl Action {
-    /// The letters for verbs are those of [`crate::builtin`].
+    /// `verb` is a letter from [`crate::call::verb`].
     pub(crate) fn of(verb: char, path: &Path) -> Self {
         let verb = match verb {
             'g' => "get",
@@ -33,7 +32,7 @@ impl Action {
             "" => path.resource.clone(),
             part => format!("{}/{part}", path.resource),
         };
-        // A namespace counts as being in itself.
+        // RBAC treats a Namespace object as being in that namespace.
         let namespace = match path.group.is_empty() && path.resource == "namespaces" {
             true => path.name.clone(),
             false => path.namespace.clone(),
@@ -47,7 +46,7 @@ impl Action {
         }
     }
 
-    /// What an access review asks about.
+    /// Reads the `resourceAttributes` of a SubjectAccessReview.
     pub(crate) fn asked(attributes: &Value) -> Self {
         let word = |field: &str| text(attributes, field).to_owned();
         Self {

@@ -1,5 +1,5 @@
-//! ValidatingAdmissionPolicies: what they refuse. They apply to whatever their rules name, without parameters and without
-//! selectors of namespaces and objects.
+//! Enforces ValidatingAdmissionPolicies. Policies match by their resource rules only; parameters, namespace selectors
+//! and object selectors are not supported.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -17,18 +17,17 @@ use crate::state::{At, State};
 const POLICIES: &str = "validatingadmissionpolicies.admissionregistration.k8s.io";
 const BINDINGS: &str = "validatingadmissionpolicybindings.admissionregistration.k8s.io";
 
-/// What somebody asks for.
+/// The request that a policy validates.
 pub(crate) struct Review<'a> {
     /// `CREATE`, `UPDATE` or `DELETE`.
     pub(crate) operation: &'a str,
-    /// Who asks.
     pub(crate) user: &'a str,
     pub(crate) object: &'a Value,
     pub(crate) old: &'a Value,
     pub(crate) options: Value,
 }
 
-/// Compiling takes longer than evaluating.
+/// Caches CEL programs by expression, because compiling takes longer than evaluating.
 static KNOWN: LazyLock<Mutex<HashMap<String, Option<Arc<Program>>>>> =
     LazyLock::new(Mutex::default);
 
@@ -37,8 +36,8 @@ fn program(expression: &str) -> Option<Arc<Program>> {
     if let Some(program) = known.get(expression) {
         return program.clone();
     }
-    // In a thread of its own: hash maps are ordered by how many their thread has made before, and a simulation must run the
-    // same way whether or not another one has needed the expression first.
+    // Compile on a separate thread to keep simulations deterministic. A hash map's order depends on how many maps its
+    // thread has created, so it would otherwise depend on whether the expression was already cached.
     let compile = || Program::compile(expression).ok().map(Arc::new);
     let compiled = std::thread::scope(|scope| scope.spawn(compile).join());
     let program = compiled.ok().flatten();
@@ -46,7 +45,7 @@ fn program(expression: &str) -> Option<Arc<Program>> {
     program
 }
 
-/// None: the expression can't be evaluated.
+/// Returns `None` if the expression fails to compile or to run.
 fn evaluated(context: &Context<'_>, expression: &str) -> Option<Cel> {
     program(expression)?.execute(context).ok()
 }
@@ -59,7 +58,7 @@ fn list<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = &'a Value> 
         .flatten()
 }
 
-/// Whether a rule names what is asked for.
+/// Whether a policy's resource rule matches the request.
 fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
     let resource = match at.subresource {
         "" => at.kind.plural.clone(),
@@ -77,7 +76,7 @@ fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
 }
 
 impl State {
-    /// Whether the policies that are in force let a request pass.
+    /// Rejects a request that violates a policy whose binding has the Deny action.
     pub(crate) fn review(&self, at: &At<'_>, review: &Review<'_>) -> Result<(), Refusal> {
         for (_, binding) in self.store.list(BINDINGS, "") {
             let policy = self.store.at(POLICIES, text(binding, "/spec/policyName"));
@@ -103,7 +102,7 @@ impl State {
     }
 }
 
-/// Why a policy refuses a request; none when it does not.
+/// Returns the policy's denial message, or `None` if it admits the request.
 fn objection(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String> {
     let mut context = Context::default().with_all();
     let request = json!({

@@ -1,16 +1,17 @@
-//! The kinds that every API server has. `builtin.txt` holds them in lines, taken from a server's discovery and OpenAPI
-//! documents; the suite `simulator` compares it with a real server, and writes it anew when asked to.
+//! The built-in kinds and their types. They are parsed from `builtin.txt`, which is generated from a real API server's
+//! discovery and OpenAPI documents. The `simulator` suite checks that file against a real server, and can regenerate
+//! it.
 //!
-//! | line | what it says |
+//! | syntax | meaning |
 //! |---|---|
-//! | `kind GROUP/VERSION PLURAL SINGULAR KIND SCOPE VERBS …` | a kind; each verb is a letter |
-//! | `type=T` `short=…` `in=…` | its type, its short names, its categories |
+//! | `kind GROUP/VERSION PLURAL SINGULAR KIND SCOPE VERBS …` | a kind; verbs are initials, and `x` is deletecollection |
+//! | `type=T` `short=…` `in=…` | the kind's type, short names and categories |
 //! | `/NAME:KIND[@GROUP/VERSION]:VERBS` | a subresource |
-//! | `type T [whole]` | a type; `whole`: it merges as one value |
-//! | ` FIELD TYPE …` | a field of it; `[T]` is a list, `{T}` a map |
-//! | `whole` `!` `=` `=JSON` | one value; required; never absent; its default |
-//! | `#NUMBER` | where protocol buffers have the field |
-//! | `by:KEYS` `set` `patch:KEY` | how the items of a list are told apart, and for strategic merge patches |
+//! | `type T [whole]` | a type; `whole` means that it is atomic in merges |
+//! | ` FIELD TYPE …` | a field of the preceding type; `[T]` is a list, `{T}` a map |
+//! | `whole` `!` `=` `=JSON` | the field is atomic; is required; defaults to `{}`; has this default |
+//! | `#NUMBER` | the field's protobuf number |
+//! | `by:KEYS` `set` `patch:KEY` | the list merges by these keys; by value; by this key in strategic merge patches |
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, LazyLock};
@@ -18,7 +19,7 @@ use std::sync::{Arc, LazyLock};
 use crate::kinds::{Kind, Subresource, Version};
 use crate::types::{By, Field, List, Map, Scalar, Type};
 
-/// See the module.
+/// The contents of `builtin.txt`.
 pub const TEXT: &str = include_str!("builtin.txt");
 
 struct Builtin {
@@ -33,12 +34,12 @@ pub(crate) fn type_at(place: usize) -> &'static Type {
     BUILTIN.types.get(place).unwrap_or(&Type::Any)
 }
 
-/// Every type, by its place.
+/// Returns all built-in types, indexed by the number in [`Type::Named`].
 pub(crate) fn types() -> &'static [Type] {
     &BUILTIN.types
 }
 
-/// Every kind, in the order of the server's discovery.
+/// Returns all built-in kinds, in discovery order.
 pub(crate) fn kinds() -> &'static [Arc<Kind>] {
     &BUILTIN.kinds
 }
@@ -55,12 +56,11 @@ pub(crate) fn find(group: &str, plural: &str) -> Option<&'static Arc<Kind>> {
     named.iter().copied().find(|kind| kind.group == group)
 }
 
-/// The name of a type.
 pub(crate) fn name_at(place: usize) -> &'static str {
     BUILTIN.names.get(place).copied().unwrap_or_default()
 }
 
-/// The type of a built-in kind, or of what is sent beside objects.
+/// Finds the type of a built-in kind, or of a `meta.k8s.io` kind such as DeleteOptions.
 pub(crate) fn by_kind(api_version: &str, kind: &str) -> Option<Type> {
     let (group, version) = api_version.split_once('/').unwrap_or(("core", api_version));
     let group = group.split('.').next().unwrap_or_default();
@@ -75,7 +75,7 @@ pub(crate) fn by_kind(api_version: &str, kind: &str) -> Option<Type> {
     place.map(Type::Named)
 }
 
-/// The type of the metadata of every object.
+/// Returns the type of ObjectMeta.
 pub(crate) fn metadata() -> Type {
     static PLACE: LazyLock<Option<usize>> = LazyLock::new(|| places().remove("meta.v1.ObjectMeta"));
     PLACE.map_or(Type::Any, Type::Named)
@@ -119,7 +119,7 @@ fn read() -> Builtin {
     }
 }
 
-/// Versions of one kind share its objects.
+/// Parses a `kind` line. A further version of a known kind is added to that kind, so that they share objects.
 fn add_kind(kinds: &mut Vec<Kind>, line: &str, places: &HashMap<&str, usize>) {
     let words: Vec<&str> = line.split(' ').collect();
     let [at, plural, singular, kind, scope, verbs, rest @ ..] = words.as_slice() else {
@@ -254,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kinds_and_types_are_read() {
+    fn builtin_kinds_are_parsed_with_subresources_and_merge_keys() {
         let deployments = kinds().iter().find(|kind| kind.plural == "deployments");
         let deployments = deployments.expect("every server has them");
         assert_eq!(

@@ -1,5 +1,4 @@
-//! A request as the server understands it: which object or collection is meant, what is to happen, and in which form
-//! the answer is wanted.
+//! Parses a request's path, query and headers.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +6,7 @@ use http::request::Parts;
 use http::{HeaderMap, Method, header};
 use url::form_urlencoded;
 
-/// What a path leads to.
+/// The parsed path of an object or a collection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Path {
     pub(crate) group: String,
@@ -18,11 +17,10 @@ pub(crate) struct Path {
     pub(crate) subresource: String,
 }
 
-/// The parameters of a request.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Query(BTreeMap<String, String>);
 
-/// The form of the objects in an answer.
+/// The response format that the Accept header asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     Whole,
@@ -32,7 +30,6 @@ pub(crate) enum Form {
     Discovery,
 }
 
-/// How a patch is to be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PatchType {
     Json,
@@ -41,7 +38,7 @@ pub(crate) enum PatchType {
     Apply,
 }
 
-/// What happens to fields that a kind does not have.
+/// The `fieldValidation` parameter: what to do about unknown fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Validation {
     Ignore,
@@ -58,7 +55,7 @@ fn decoded(segment: &str) -> String {
 }
 
 impl Path {
-    /// None: the path leads to no kind.
+    /// Returns `None` for paths without a resource, such as discovery paths.
     pub(crate) fn parse(path: &str) -> Option<Self> {
         let segments: Vec<String> = path
             .split('/')
@@ -72,7 +69,7 @@ impl Path {
             _ => return None,
         };
         let (namespace, rest) = match rest {
-            // What follows a namespace's name is either a part of it, or a kind in it.
+            // The segment after a namespace's name is either a subresource of the Namespace, or a namespaced resource.
             ["namespaces", _, "status" | "finalize"] | ["namespaces"] | ["namespaces", _] => {
                 ("", rest)
             }
@@ -128,7 +125,7 @@ fn header<'a>(headers: &'a HeaderMap, name: &header::HeaderName) -> &'a str {
         .unwrap_or_default()
 }
 
-/// The form that a client prefers, of those that the server has.
+/// Returns the format of the first JSON media type in the Accept header.
 pub(crate) fn form(headers: &HeaderMap) -> Form {
     for accepted in header(headers, &header::ACCEPT).split(',') {
         let has = |word: &str| accepted.split(';').any(|part| part.trim() == word);
@@ -160,7 +157,7 @@ pub(crate) fn patch_type(headers: &HeaderMap) -> Option<PatchType> {
     }
 }
 
-/// Who writes: as the request says, or else the program that sends it.
+/// Returns the field manager: the `fieldManager` parameter, or else the program name in the User-Agent header.
 pub(crate) fn manager(parts: &Parts, query: &Query) -> String {
     let given = query.text("fieldManager");
     if !given.is_empty() {
@@ -173,18 +170,17 @@ pub(crate) fn manager(parts: &Parts, query: &Query) -> String {
     }
 }
 
-/// The token that a request comes with.
 pub(crate) fn token(headers: &HeaderMap) -> Option<&str> {
     header(headers, &header::AUTHORIZATION).strip_prefix("Bearer ")
 }
 
-/// The user in whose name an administrator acts.
+/// Returns the user in the Impersonate-User header.
 pub(crate) fn impersonated(headers: &HeaderMap) -> Option<&str> {
     let name = header::HeaderName::from_static("impersonate-user");
     Some(header(headers, &name)).filter(|user| !user.is_empty())
 }
 
-/// The letter that stands for what is to happen; see [`crate::builtin`].
+/// Returns the initial of the request's Kubernetes verb, `x` for deletecollection, or `?` if there is no such verb.
 pub(crate) fn verb(method: &Method, path: &Path, query: &Query) -> char {
     match (method.as_str(), path.name.is_empty()) {
         ("GET", true) if query.is("watch") => 'w',
@@ -204,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths() {
+    fn resource_paths_are_parsed_and_discovery_paths_are_not() {
         for (path, expected) in [
             ("/api/v1/namespaces", ["", "v1", "", "namespaces", "", ""]),
             (
@@ -242,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn forms() {
+    fn accept_header_selects_the_response_format() {
         for (accept, expected) in [
             ("", Form::Whole),
             ("application/json", Form::Whole),

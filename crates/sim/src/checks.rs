@@ -1,4 +1,4 @@
-//! What the server refuses: bad metadata, and of built-in kinds what would never run and changes of what is immutable.
+//! Validates the metadata of all objects. For built-in kinds, also validates the spec and immutable fields.
 
 use serde_json::{Value, json};
 
@@ -21,13 +21,13 @@ const LABEL_VALUE: &str = "a valid label must be an empty string or consist of a
     '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex \
     used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')";
 
-/// Where workloads say what their pods are like.
+/// The path of a workload's Pod spec.
 const TEMPLATE: &str = "spec.template.spec";
 
-/// Finalizers that need no domain.
+/// Standard finalizers, which need no domain prefix.
 const FINALIZERS: [&str; 3] = ["kubernetes", ORPHAN, FOREGROUND];
 
-/// Kinds whose names may have anything but a slash.
+/// RBAC kinds, whose names need not be DNS names.
 const FREE_NAMES: [&str; 4] = ["Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"];
 
 fn is_label(text: &str) -> bool {
@@ -35,7 +35,7 @@ fn is_label(text: &str) -> bool {
     !text.is_empty() && text.chars().all(inside) && !text.starts_with('-') && !text.ends_with('-')
 }
 
-/// Whether an object may have its name.
+/// Validates an object's name.
 pub(crate) fn name(kind: &Kind, name: &str) -> Option<Cause> {
     let value = Value::from(name);
     let field = "metadata.name";
@@ -55,7 +55,7 @@ pub(crate) fn name(kind: &Kind, name: &str) -> Option<Cause> {
     (!name.split('.').all(is_label)).then(|| Cause::invalid(field, &value, SUBDOMAIN))
 }
 
-/// What is wrong with the metadata of an object, apart from its name.
+/// Validates an object's metadata, except for the name.
 pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
     let metadata = &object["metadata"];
     let map = |field: &str| metadata[field].as_object().into_iter().flatten();
@@ -90,7 +90,7 @@ pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
     for finalizer in finalizers() {
         add("finalizers", finalizer, label_key(finalizer));
     }
-    // Definitions and custom objects may have others.
+    // CRDs and custom resources may have finalizers without a domain prefix.
     if !kind.is_custom() && kind.group != "apiextensions.k8s.io" {
         for (place, finalizer) in finalizers().enumerate() {
             if !finalizer.contains('/') && !FINALIZERS.contains(&finalizer) {
@@ -103,7 +103,7 @@ pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
     causes
 }
 
-/// Whether a text is empty or has the form of a label's value.
+/// Whether `text` is empty or has the characters of a valid label value.
 fn is_word(text: &str) -> bool {
     let inside = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let is_end = |c: char| c.is_ascii_alphanumeric();
@@ -151,7 +151,7 @@ fn label_key(key: &str) -> Vec<String> {
     wrong
 }
 
-/// What is wrong with an object of a built-in kind.
+/// Validates an object of a built-in kind. With `old`, also checks that no immutable field has changed.
 pub(crate) fn object(kind: &Kind, object: &Value, old: Option<&Value>) -> Vec<Cause> {
     let mut causes = Vec::new();
     match &*kind.kind {
@@ -217,7 +217,7 @@ fn workload(object: &Value, causes: &mut Vec<Cause>) {
     let strategy = &spec["strategy"];
     let known = ["Recreate", "RollingUpdate"];
     if object["kind"] == "Deployment" && !known.contains(&text(strategy, "/type")) {
-        // The server shows its own form of it.
+        // A real API server prints the Go field names here.
         let (type_, rolling) = (&strategy["type"], &strategy["rollingUpdate"]);
         let shown = format!("{{\"Type\":{type_},\"RollingUpdate\":{rolling}}}");
         causes.push(Cause::not_supported("spec.strategy", shown, &known));
@@ -259,7 +259,7 @@ fn service(object: &Value, causes: &mut Vec<Cause>) {
     }
 }
 
-/// Fields that keep their value for the life of an object.
+/// Reports changes to immutable fields.
 fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     let fields: &[&str] = match kind {
         "Deployment" | "ReplicaSet" | "DaemonSet" => &["spec.selector"],
@@ -295,7 +295,7 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
         }
         "ClusterRoleBinding" | "RoleBinding" if object["roleRef"] != old["roleRef"] => {
             let role = &object["roleRef"];
-            // The server shows its own form of it.
+            // A real API server prints the Go field names here.
             let shown =
                 json!({ "APIGroup": role["apiGroup"], "Kind": role["kind"], "Name": role["name"] });
             causes.push(Cause::invalid("roleRef", &shown, "cannot change roleRef"));
@@ -315,7 +315,7 @@ fn claim(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     let is_bound = old["status"]["phase"] == "Bound";
     let fixed = |object: &Value| {
         let mut spec = object["spec"].as_object().cloned().unwrap_or_default();
-        // These can be set once.
+        // These fields may be set later if they were unset.
         for field in ["volumeName", "storageClassName"] {
             if old["spec"][field].is_null() {
                 spec.remove(field);

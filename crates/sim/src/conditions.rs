@@ -1,4 +1,4 @@
-//! Conditions in the status of objects.
+//! Builds status conditions.
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
@@ -9,7 +9,7 @@ pub(crate) fn condition(type_: &str, status: bool, reason: &str, message: &str) 
         "lastTransitionTime": clock::now().to_string() })
 }
 
-/// Conditions with the times of those that were there with the same status.
+/// Returns `new`, with the old `lastTransitionTime` for each condition whose status has not changed.
 pub(crate) fn since(old: &Value, mut new: Value) -> Value {
     for condition in new.as_array_mut().into_iter().flatten() {
         let same =

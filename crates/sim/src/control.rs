@@ -1,5 +1,5 @@
-//! What a cluster's own controllers do: they finish namespaces, serve new kinds, collect what nobody owns any more, and
-//! make tokens. They work one step at a time, each a moment after what caused it.
+//! Simulates the cluster's controllers for namespaces, CRDs, garbage collection and ServiceAccount tokens. Writes queue
+//! tasks, and a background loop runs them one at a time.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -15,16 +15,17 @@ use crate::shared::Shared;
 use crate::state::{At, How, State, Task, forget};
 use crate::store::{Place, Stored, key_of, owners};
 
-/// Holds a CustomResourceDefinition up until its objects are gone.
+/// The finalizer that keeps a CustomResourceDefinition until its custom resources are deleted.
 const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
 
-/// When a namespace is emptied again whose objects can't be deleted.
+/// The delay before retrying to empty a terminating namespace in which a deletion failed.
 const AGAIN: Duration = Duration::from_secs(1);
-/// The time between the deletions of a deleted definition's objects. Clients see each one while the kind still exists.
+/// The delay between deleting two objects of a terminating CRD, so that clients see each deletion while the kind
+/// exists.
 const NEXT_OBJECT: Duration = Duration::from_millis(10);
 pub(crate) const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
-/// Works for as long as the server exists.
+/// Runs the controllers' tasks until the server is dropped.
 pub(crate) async fn run(server: Weak<Shared>) {
     loop {
         let (next, wake) = {
@@ -44,7 +45,7 @@ pub(crate) async fn run(server: Weak<Shared>) {
 }
 
 impl State {
-    /// Does what is due; says when there is more to do.
+    /// Runs all tasks that are due, and returns when the next one is due.
     pub(crate) fn work(&mut self, now: Instant) -> Option<Instant> {
         while let Some((at, _)) = self.due.first() {
             if *at > now {
@@ -73,7 +74,7 @@ impl State {
         self.schedule(task, Duration::ZERO);
     }
 
-    /// An object was written.
+    /// Queues the controller tasks that follow from creating or updating an object.
     pub(crate) fn noticed(&mut self, kind: &Kind, old: Option<&Value>, new: &Value) {
         let place = Place {
             resource: kind.table(),
@@ -102,7 +103,7 @@ impl State {
         }
     }
 
-    /// An object is gone.
+    /// Queues the controller tasks that follow from removing an object, and drops its kind or tokens if it had any.
     pub(crate) fn has_gone(&mut self, kind: &Kind, old: &Value) {
         let owned = self.store.owned_by(text(old, "/metadata/uid"));
         owned
@@ -130,7 +131,7 @@ impl State {
         }
     }
 
-    /// Calls with what is needed to write an object as it is stored.
+    /// Calls `f` with the stored object and its address in the storage version. Returns `None` if it does not exist.
     pub(crate) fn with<T>(
         &mut self,
         place: &Place,
@@ -154,7 +155,7 @@ impl State {
         Some(f(self, &at, &object))
     }
 
-    /// Changes an object as a controller does. What is refused stays as it is.
+    /// Updates an object as a controller. A rejected update is only logged.
     pub(crate) fn change(
         &mut self,
         place: &Place,
@@ -166,7 +167,7 @@ impl State {
             change(&mut object);
             let mut how = How::controller();
             if place.resource == DEFINITIONS {
-                // The server sees to them itself.
+                // In a real cluster, the API server itself manages CRDs.
                 how.manager = "kube-apiserver";
             }
             if let Err(refusal) = state.update(at, old, object, &how, true) {
@@ -225,7 +226,7 @@ impl State {
         }
     }
 
-    /// Makes what every namespace has.
+    /// Creates the default ServiceAccount and the root CA ConfigMap in a namespace.
     fn furnish(&mut self, namespace: &str) {
         let own = [
             ("serviceaccounts", "default", json!({})),
@@ -240,12 +241,12 @@ impl State {
         }
     }
 
-    /// Creates an object of the core group as a controller does, unless it exists.
+    /// Creates an object of the core group as a controller, unless it exists.
     pub(crate) fn ensure(&mut self, plural: &str, namespace: &str, name: &str, object: Value) {
         self.ensure_in("", plural, namespace, name, object);
     }
 
-    /// As [`Self::ensure`], in any group.
+    /// Like [`Self::ensure`], for any API group.
     pub(crate) fn ensure_in(
         &mut self,
         group: &str,
@@ -270,7 +271,7 @@ impl State {
         drop(self.create(&at, object, &How::controller()));
     }
 
-    /// Looks at everything anew: the objects are others than before.
+    /// Queues controller tasks for all objects after a restore. Skips CRDs that are already established.
     pub(crate) fn relearn(&mut self) {
         let is_served = |place: &Place, object: &Value| {
             place.resource == DEFINITIONS
@@ -310,7 +311,7 @@ impl State {
             for object in &objects {
                 self.delete_at(object);
                 if self.store.at(name, &object.key).is_none() {
-                    // `has_gone` has scheduled the next one.
+                    // `has_gone` has scheduled the next deletion.
                     return;
                 }
             }
@@ -333,7 +334,7 @@ impl State {
                     .unwrap_or_default();
                 finalizers.push(json!(CLEANUP));
                 object["metadata"]["finalizers"] = Value::Array(finalizers);
-                // Nobody manages it.
+                // Don't record the finalizer in managedFields, like a real API server.
                 drop(state.update(at, old, object, &How::controller(), false));
             });
         }
@@ -361,7 +362,7 @@ impl State {
         });
     }
 
-    /// Goes on with a deletion that waits for what the object owns.
+    /// Continues an orphan or foreground deletion, and removes its finalizer once the dependents are handled.
     fn finish(&mut self, place: &Place) {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
             return;
@@ -412,7 +413,7 @@ fn remove_finalizer(object: &mut Value, finalizer: &str) {
     }
 }
 
-/// Takes owners off an object.
+/// Removes the owner references whose UID matches `is_gone`.
 fn disown(object: &mut Value, is_gone: impl Fn(&str) -> bool) {
     if let Some(list) = object["metadata"]["ownerReferences"].as_array_mut() {
         list.retain(|owner| !is_gone(text(owner, "/uid")));
@@ -422,7 +423,7 @@ fn disown(object: &mut Value, is_gone: impl Fn(&str) -> bool) {
     }
 }
 
-/// What a definition says once its kind is served.
+/// Sets the status of a CRD whose kind is now served.
 fn establish(object: &mut Value, storage: &str) {
     let mut names = object["spec"]["names"].clone();
     if names["singular"].is_null() {
@@ -453,7 +454,7 @@ fn establish(object: &mut Value, storage: &str) {
     }
 }
 
-/// What a namespace says that can't be emptied yet.
+/// Returns the conditions of a terminating namespace that still contains objects.
 fn remaining(left: &[(Place, Stored)]) -> Value {
     let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
     let mut finalizers = std::collections::BTreeMap::<&str, usize>::new();

@@ -1,4 +1,4 @@
-//! The kinds of CustomResourceDefinitions.
+//! Builds kinds and types from CustomResourceDefinitions, and evaluates their CEL rules.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -14,7 +14,7 @@ use crate::kinds::{Custom, Kind, Lookup, Subresource, Version, text};
 use crate::refusal::Cause;
 use crate::types::{By, Field, List, Map, Scalar, Type};
 
-/// Compiling rules takes long, and every member of a fleet has the same definitions.
+/// Caches compiled CRD versions across servers. Compiling CEL rules is slow, and all members have the same CRDs.
 static KNOWN: LazyLock<Mutex<HashMap<String, Arc<Custom>>>> = LazyLock::new(Mutex::default);
 
 fn custom(version: &Value) -> Arc<Custom> {
@@ -53,8 +53,8 @@ fn has_rules(schema: &Value) -> bool {
     }
 }
 
-/// The schema with rules that the evaluator knows: it has no types as values. A text is what is equal to itself as a
-/// text.
+/// Rewrites `type(x) == string` and `type(x) == int` in CEL rules, because the evaluator has no type values. It uses `x
+/// == string(x)` to test for a string.
 fn with_known_words(schema: &Value) -> Value {
     static TYPE: LazyLock<Option<Regex>> =
         LazyLock::new(|| Regex::new(r"type\(([^()]*)\) (==|!=) (int|string)").ok());
@@ -85,12 +85,12 @@ fn with_known_words(schema: &Value) -> Value {
 }
 
 impl Custom {
-    /// Fields of an object that rules don't look at: as long as the others stay the same, so does what rules say.
+    /// Returns the top-level fields that the CEL rules don't read. An update of only these fields can skip the rules.
     pub(crate) fn beside_rules(&self) -> &'static [&'static str] {
         &["metadata", "status"][..if self.ignores_status { 2 } else { 1 }]
     }
 
-    /// What rules in the Common Expression Language object to.
+    /// Evaluates the CEL rules, and returns the violations.
     pub(crate) fn broken_rules(&self, object: &Value, old: Option<&Value>) -> Vec<Cause> {
         let Err(errors) = Validator::new().validate_compiled(&self.rules, object, old) else {
             return Vec::new();
@@ -128,7 +128,7 @@ impl Custom {
     }
 }
 
-/// The kind that a definition defines, with the versions that it serves.
+/// Builds the kind that a CRD defines, with its served versions.
 pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
     let spec = definition.get("spec")?;
     let names = accepted_names(definition)?;
@@ -191,7 +191,7 @@ fn version(of: &Value, kind: &str) -> Version {
     }
 }
 
-/// How versions are preferred: releases first, then betas and alphas, each by number; anything else last.
+/// Returns the sort key for version priority: GA, then beta, then alpha, each by number. Other names rank lowest.
 fn priority(name: &str) -> (u8, u64, u64) {
     let read = || {
         let rest = name.strip_prefix('v')?;
@@ -210,7 +210,7 @@ fn priority(name: &str) -> (u8, u64, u64) {
     read().unwrap_or_default()
 }
 
-/// The type of the objects: their schema, and what every object has.
+/// Builds a custom resource's type: its schema, plus apiVersion, kind and metadata.
 fn root(schema: &Value) -> Type {
     let mut map = match type_of(schema) {
         Type::Map(map) => (*map).clone(),
@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_about_types_are_put_in_other_words() {
+    fn cel_type_checks_are_rewritten_as_string_comparisons() {
         let rule =
             |rule: &str| with_known_words(&serde_json::json!({ "rule": rule }))["rule"].clone();
         assert_eq!(
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_preferred_as_kubernetes_does() {
+    fn versions_sort_by_kubernetes_version_priority() {
         let mut names = ["foo", "v1alpha2", "v10", "v1beta1", "v2", "v2beta1", "v1"];
         names.sort_by_key(|name| std::cmp::Reverse(priority(name)));
         assert_eq!(

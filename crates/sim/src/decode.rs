@@ -1,5 +1,5 @@
-//! Objects of built-in kinds as the server reads them: fields that it does not know go, and so does what it does not
-//! store, as empty lists and zero values.
+//! Decodes objects of built-in kinds like a real API server. Drops unknown fields, and values that are not stored, such
+//! as empty lists and zeros.
 
 use serde_json::{Map as Object, Value};
 use windlass_api::collections::CollectMap;
@@ -9,11 +9,11 @@ use windlass_member::schema::Schema;
 
 use crate::types::{Field, Map, Scalar, Type};
 
-/// What the server says that quantities are.
+/// The pattern that the error message for an invalid quantity quotes.
 const QUANTITY: &str = r"^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$";
-/// Texts of which empty means something else than absent.
+/// String fields in which an empty value means something other than an absent one.
 const MEANINGFUL: [&str; 2] = ["storageClassName", "ingressClassName"];
-/// Numbers of which zero is not stored.
+/// Numeric fields that are omitted when they are zero.
 const ZERO_DROPPED: [&str; 9] = [
     "minReadySeconds",
     "nodePort",
@@ -26,13 +26,13 @@ const ZERO_DROPPED: [&str; 9] = [
     "generation",
 ];
 
-/// What was read, and what could not be.
+/// A decoded object, and the problems found in the input.
 #[derive(Debug, Default)]
 pub(crate) struct Decoded {
     pub(crate) value: Value,
-    /// Paths of fields that the kind does not have.
+    /// The paths of unknown fields.
     pub(crate) unknown: Vec<String>,
-    /// A value of the wrong type, if there is one.
+    /// The error message for the first invalid value, if there is one.
     pub(crate) wrong: Option<String>,
 }
 
@@ -42,7 +42,6 @@ struct Reader<'a> {
     wrong: Option<String>,
 }
 
-/// Reads an object of a built-in kind.
 pub(crate) fn decode(type_: &Type, id: &ManifestId, value: &Value) -> Decoded {
     let mut reader = Reader {
         schema: Schema::of(id),
@@ -57,7 +56,7 @@ pub(crate) fn decode(type_: &Type, id: &ManifestId, value: &Value) -> Decoded {
     }
 }
 
-/// An object of a kind with nothing in it, as the server compares a new one with it.
+/// Returns the zero value of a type. A new object is compared with it to compute managedFields.
 pub(crate) fn empty(type_: &Type) -> Value {
     let Some(map) = type_.map() else {
         return Value::Object(Object::new());
@@ -75,7 +74,7 @@ pub(crate) fn empty(type_: &Type) -> Value {
 }
 
 impl Reader<'_> {
-    /// None: the server does not store it.
+    /// Decodes one value. Returns `None` if the server would not store it.
     fn read(&mut self, type_: &Type, value: &Value, name: &str, path: &str) -> Option<Value> {
         if value.is_null() {
             return None;
@@ -84,7 +83,7 @@ impl Reader<'_> {
             (Type::Map(map), Value::Object(object)) if map.fields.is_empty() => {
                 let others = map.others.as_ref()?;
                 let read = object.iter().filter_map(|(key, value)| {
-                    // In a map, an empty value is one.
+                    // Maps keep empty strings as values.
                     let read = self.read(others, value, "", &format!("{path}.{key}"));
                     Some((
                         key.clone(),
@@ -148,7 +147,7 @@ impl Reader<'_> {
         Value::Object(read)
     }
 
-    /// What the server shows of a field that is not there.
+    /// Returns the value for a missing field: its default, or an empty value if it is required.
     fn absent(&mut self, field: &Field, given: Option<&Value>) -> Option<Value> {
         match &field.default {
             Some(Value::Object(_)) => self.read(&field.of, &Value::Object(Object::new()), "", ""),
@@ -198,7 +197,7 @@ impl Reader<'_> {
     }
 }
 
-/// A quantity as the server writes it: the largest unit of its family that leaves no fraction.
+/// Returns a quantity in canonical form: with the largest binary or decimal suffix that leaves no fraction.
 fn canonical(text: &str) -> Option<String> {
     const ONE: i128 = 1_000_000_000;
     const BINARY: [&str; 6] = ["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
@@ -242,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantities_are_written_in_the_largest_unit() {
+    fn canonical_quantity_uses_the_largest_exact_suffix() {
         for (given, expected) in [
             ("1000m", "1"),
             ("0.5", "500m"),

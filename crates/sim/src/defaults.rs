@@ -1,10 +1,10 @@
-//! What the server fills in for built-in kinds.
+//! Defaults and generated values for built-in kinds.
 
 use serde_json::{Value, json};
 
 use crate::kinds::{Lookup, text};
 
-/// Sets fields that are not there.
+/// Inserts each default whose field is missing.
 fn fill(value: &mut Value, defaults: Value) {
     let (Some(map), Value::Object(defaults)) = (value.as_object_mut(), defaults) else {
         return;
@@ -19,7 +19,7 @@ fn each(value: &mut Value, key: &str, f: impl Fn(&mut Value)) {
     items.into_iter().flatten().for_each(f);
 }
 
-/// Fills in what a client may leave out.
+/// Applies the defaults of a built-in kind.
 pub(crate) fn apply(kind: &str, object: &mut Value) {
     match kind {
         "Namespace" => {
@@ -258,7 +258,7 @@ fn container(container: &mut Value) {
     }
 }
 
-/// Of a pod alone: what it may use is what it asks for.
+/// Defaults a container's resource requests to its limits. This applies to Pods, but not to Pod templates.
 fn request(container: &mut Value) {
     let limits = container.field("/resources/limits").cloned();
     if let Some(limits) = limits {
@@ -270,7 +270,8 @@ fn request(container: &mut Value) {
     }
 }
 
-/// What the server allots when an object is created, and nobody manages.
+/// Sets the values that the server generates on creation, such as a Service's cluster IP. They have no field manager.
+/// `number` makes addresses and ports differ between objects.
 pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
     match kind {
         "Namespace" => {

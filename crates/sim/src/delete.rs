@@ -1,4 +1,4 @@
-//! Deletions.
+//! Handles delete and deletecollection requests.
 
 use std::sync::Arc;
 
@@ -14,15 +14,15 @@ use crate::selector::Selector;
 use crate::state::{At, CONTROLLER, State};
 use crate::store::{Stored, key};
 
-/// Holds an object up until what it owns is gone.
+/// The finalizer that keeps an object until its dependents are deleted.
 pub(crate) const FOREGROUND: &str = "foregroundDeletion";
-/// Holds an object up until what it owns is nobody's.
+/// The finalizer that keeps an object until its dependents no longer name it as an owner.
 pub(crate) const ORPHAN: &str = "orphan";
 
-/// Namespaces that nobody may delete.
+/// Namespaces that can't be deleted.
 const LASTING: [&str; 3] = ["default", "kube-system", "kube-public"];
 
-/// Kinds of which a deletion answers with the object.
+/// Resources for which a delete returns the object instead of a Status.
 const TOLD: [&str; 15] = [
     "pods",
     "persistentvolumes",
@@ -41,7 +41,7 @@ const TOLD: [&str; 15] = [
     "deviceclasses",
 ];
 
-/// How somebody deletes.
+/// The options of a delete request, and its user.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deletion {
     user: String,
@@ -52,7 +52,7 @@ pub(crate) struct Deletion {
 }
 
 impl Deletion {
-    /// In the background: what the object owns goes later.
+    /// A controller's deletion with background propagation: dependents are garbage-collected later.
     pub(crate) fn background() -> Self {
         Self {
             user: CONTROLLER.to_owned(),
@@ -81,7 +81,7 @@ impl Deletion {
 }
 
 impl State {
-    /// Deletes an object, or marks it as being deleted; gives the answer.
+    /// Deletes an object, or marks it as terminating if it has finalizers. Returns the response body.
     pub(crate) fn delete(&mut self, at: &At<'_>, how: &Deletion) -> Result<Stored, Refusal> {
         if at.kind.is("", "namespaces") && LASTING.contains(&at.name) {
             let why = "this namespace may not be deleted";
@@ -146,7 +146,7 @@ impl State {
         ))
     }
 
-    /// Deletes what fits; gives it as it was.
+    /// Deletes the objects that match the selector, and returns them as they were before.
     pub(crate) fn delete_all(
         &mut self,
         at: &At<'_>,
@@ -179,7 +179,7 @@ impl State {
     }
 }
 
-/// An object as it is when its deletion has been asked for.
+/// Returns the object marked for deletion, with its deletion timestamp and the propagation policy's finalizer.
 fn going(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     let mut object = old.clone();
     let mut finalizers = object["metadata"]["finalizers"]

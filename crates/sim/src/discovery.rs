@@ -1,4 +1,4 @@
-//! What the server says of itself: its kinds, its version, and the OpenAPI documents that kubectl reads.
+//! Serves discovery, `/version`, and the OpenAPI documents that kubectl reads.
 
 use std::sync::{Arc, LazyLock};
 
@@ -12,10 +12,10 @@ use crate::refusal::Refusal;
 use crate::registry::Kinds;
 use crate::types::{By, Field, List, Scalar, Type};
 
-/// The version of Kubernetes that the built-in kinds are those of.
+/// The Kubernetes minor version from which the built-in kinds were recorded.
 const MINOR: &str = "36";
 
-/// Verbs by the letters that stand for them.
+/// Maps the letters in `builtin.txt` to verbs.
 const VERBS: [(char, &str); 8] = [
     ('c', "create"),
     ('d', "delete"),
@@ -27,7 +27,7 @@ const VERBS: [(char, &str); 8] = [
     ('w', "watch"),
 ];
 
-/// Of kinds of definitions the server tells the verbs in another order.
+/// A real API server lists the verbs of custom resources in a different order.
 fn verbs_of(version: &Version) -> Vec<&'static str> {
     match version.custom {
         Some(_) => vec![
@@ -52,7 +52,7 @@ fn verbs(letters: &str) -> Vec<&'static str> {
         .collect()
 }
 
-/// Tells of all kinds at once, if a path asks for that.
+/// Returns the aggregated discovery document, if the request asks for it.
 pub(crate) fn all_at_once(kinds: &Kinds, path: &str, form: Form) -> Option<String> {
     let core = match path.trim_matches('/') {
         "api" => true,
@@ -63,7 +63,7 @@ pub(crate) fn all_at_once(kinds: &Kinds, path: &str, form: Form) -> Option<Strin
     (form == Form::Discovery).then(|| kinds.told(core, make))
 }
 
-/// Answers to a path that leads to no object; none: there is nothing there.
+/// Serves a discovery, version or OpenAPI path. Returns NotFound for any other path.
 pub(crate) fn answer(kinds: &Kinds, path: &str) -> Result<Value, Refusal> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     match parts.as_slice() {
@@ -97,7 +97,7 @@ pub(crate) fn answer(kinds: &Kinds, path: &str) -> Result<Value, Refusal> {
     }
 }
 
-/// Names of groups, in the order in which the server has them.
+/// Returns the names of all API groups, in discovery order.
 fn groups(kinds: &Kinds) -> Vec<&str> {
     let mut names: Vec<&str> = Vec::new();
     for kind in kinds.all() {
@@ -122,7 +122,7 @@ fn versions<'a>(kinds: &'a Kinds, group: &str) -> Vec<&'a str> {
     names
 }
 
-/// Whether there is such a version of a group.
+/// Whether the server serves this version of an API group.
 pub(crate) fn has(kinds: &Kinds, group: &str, version: &str) -> bool {
     kinds
         .all()
@@ -177,7 +177,7 @@ fn aggregated(kinds: &Kinds, core: bool) -> Value {
         "items": items.collect::<Vec<_>>() })
 }
 
-/// Of a kind of a definition, group and version are reported; of a built-in one they are those above.
+/// Builds `responseKind`. For built-in kinds, group and version are empty unless a subresource has its own.
 fn response_kind(kind: &Kind, version: &Version, sub: Option<&Subresource>) -> Value {
     let name = sub.map_or(&kind.kind, |sub| &sub.kind);
     match sub.and_then(|sub| sub.at.as_ref()) {
@@ -251,7 +251,8 @@ fn documents(kinds: &Kinds) -> Value {
     json!({ "paths": paths })
 }
 
-/// The kinds of a version and the parameters of their patches: kubectl looks there whether the server validates.
+/// Builds the OpenAPI document of a group version. kubectl checks its PATCH parameters to find out whether the server
+/// validates fields.
 fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal> {
     let found = of_version(kinds, group, version);
     if found.is_empty() {
@@ -298,7 +299,7 @@ fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal>
     )
 }
 
-/// Every type by its name, as OpenAPI has it.
+/// Returns the OpenAPI schemas of all built-in types, by name.
 fn schemas() -> Map<String, Value> {
     static ALL: LazyLock<Map<String, Value>> = LazyLock::new(|| {
         let types = builtin::types().iter().enumerate();
@@ -309,7 +310,7 @@ fn schemas() -> Map<String, Value> {
     ALL.clone()
 }
 
-/// A type as OpenAPI has it.
+/// Converts a type to an OpenAPI schema.
 fn schema(type_: &Type) -> Value {
     match type_ {
         Type::Named(place) => {
@@ -356,7 +357,7 @@ fn schema(type_: &Type) -> Value {
 
 fn field(field: &Field) -> Value {
     let mut found = match &field.of {
-        // Beside a reference, nothing else counts.
+        // OpenAPI ignores the siblings of `$ref`, so wrap it in `allOf`.
         Type::Named(_) => json!({ "allOf": [schema(&field.of)] }),
         other => schema(other),
     };

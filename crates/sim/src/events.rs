@@ -1,12 +1,12 @@
-//! Events are kept once and shown in two groups, whose fields have other names.
+//! Converts Events between the core group and `events.k8s.io`. Both groups serve the same stored objects, with
+//! different field names.
 
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 
-/// The group of the newer form.
 pub(crate) const GROUP: &str = "events.k8s.io";
 
-/// Names in the core group, and in the newer one.
+/// Pairs of field names: in the core group, and in `events.k8s.io`.
 const FIELDS: [(&str, &str); 8] = [
     ("involvedObject", "regarding"),
     ("message", "note"),
@@ -18,12 +18,12 @@ const FIELDS: [(&str, &str); 8] = [
     ("reportingInstance", "reportingInstance"),
 ];
 
-/// The event as the core group has it, in which it is stored.
+/// Converts an Event to the core group, in which it is stored.
 pub(crate) fn to_core(event: Value) -> Value {
     renamed(event, "v1", |(core, newer)| (newer, core))
 }
 
-/// The event as the newer group has it.
+/// Converts a stored Event to `events.k8s.io`.
 pub(crate) fn of_core(event: Value) -> Value {
     renamed(event, "events.k8s.io/v1", |(core, newer)| (core, newer))
 }
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_is_the_same_in_both_groups() {
+    fn event_fields_are_renamed_between_the_two_api_groups() {
         let newer = json!({"apiVersion": "events.k8s.io/v1", "regarding": {"name": "a"}, "note": "n", "reason": "r"});
         let core = json!({"apiVersion": "v1", "involvedObject": {"name": "a"}, "message": "n", "reason": "r"});
         assert_eq!(to_core(newer.clone()), core);

@@ -1,21 +1,21 @@
-//! A set of fields of an object, as managedFields hold it: `f:name` is a field, `k:{…}` the item of a list with those
-//! keys, `v:…` an item by its value, and `.` the thing itself.
+//! Field sets in the FieldsV1 format of managedFields. `f:name` is a field, `k:{…}` a list item with those keys, `v:…`
+//! a list item with that value, and `.` the enclosing element.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 use windlass_api::collections::CollectMap;
 
-/// See the module.
+/// A set of field paths, stored as a tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fields {
-    /// Whether the thing itself is in the set.
+    /// Whether the path of this node is in the set.
     pub(crate) member: bool,
     pub(crate) below: BTreeMap<String, Fields>,
 }
 
 impl Fields {
-    /// A set with nothing but the thing itself.
+    /// Returns a set that contains only the root path.
     pub(crate) fn itself() -> Self {
         Self {
             member: true,
@@ -27,7 +27,7 @@ impl Fields {
         !self.member && self.below.is_empty()
     }
 
-    /// Adds what is below an element, unless that is nothing.
+    /// Sets the children of `element`, unless `below` is empty.
     pub(crate) fn put(&mut self, element: String, below: Self) {
         if !below.is_empty() {
             self.below.insert(element, below);
@@ -41,13 +41,13 @@ impl Fields {
         }
     }
 
-    /// What is in this set and not in the other.
+    /// Returns the set difference.
     #[must_use]
     pub(crate) fn without(&self, other: &Self) -> Self {
         self.combined(other, |ours, theirs| ours && !theirs, true)
     }
 
-    /// What is in both sets.
+    /// Returns the intersection.
     #[must_use]
     pub(crate) fn within(&self, other: &Self) -> Self {
         self.combined(other, |ours, theirs| ours && theirs, false)
@@ -94,7 +94,7 @@ impl Fields {
         Value::Object(map)
     }
 
-    /// The path of each thing in the set, as conflicts name it.
+    /// Returns all paths in the set, formatted as in conflict messages.
     pub(crate) fn paths(&self) -> Vec<String> {
         let mut found = Vec::new();
         self.collect("", &mut found);
@@ -111,7 +111,7 @@ impl Fields {
     }
 }
 
-/// An element as people read it.
+/// Formats one path element for messages, such as `.spec` or `[name="x"]`.
 pub(crate) fn shown(element: &str) -> String {
     match element.split_once(':') {
         Some(("f", name)) => format!(".{name}"),
@@ -134,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn sets_are_read_written_and_combined() {
+    fn field_sets_round_trip_through_json_and_support_set_operations() {
         let all =
             json!({"f:a": {}, "f:l": {".": {}, "k:{\"name\":\"x\"}": {".": {}, "f:name": {}}}});
         let fields = Fields::of_json(&all);

@@ -1,44 +1,44 @@
-//! The part of kubectl's JSONPath templates that people use most: fields, items, and items that have a value.
+//! A subset of kubectl's JSONPath templates: fields, indexes, wildcards, equality filters and `range`.
 
 use serde_json::Value;
 
-/// One piece of a template.
+/// A top-level element of a parsed template.
 #[derive(Debug, PartialEq)]
 pub enum Piece {
-    /// What is printed as it is.
+    /// Literal text.
     Text(String),
-    /// What is looked up.
+    /// A path whose matches are printed.
     Path(Vec<Step>),
-    /// What is printed for each thing that is found.
+    /// `{range PATH}…{end}`: prints the inner pieces for each match of the path.
     Range(Vec<Step>, Vec<Piece>),
 }
 
-/// One step of a path.
+/// One segment of a path.
 #[derive(Debug, PartialEq)]
 pub enum Step {
-    /// A field of a map.
+    /// `.name`: a field of an object.
     Field(String),
-    /// An item of a list.
+    /// `[0]`: an item of a list.
     Index(usize),
-    /// Every item, or field.
+    /// `[*]`: all items of a list, or all values of an object.
     All,
-    /// Items of which a field has a value.
+    /// `[?(@.a=="b")]`: the list items in which a field has the given value.
     Where(Vec<String>, String),
 }
 
-/// None: there is something in it that this does not know.
+/// Parses a template. Returns `None` if its syntax is invalid or not supported.
 #[must_use]
 pub fn parse(template: &str) -> Option<Vec<Piece>> {
     let (pieces, rest) = pieces(template)?;
     rest.is_none().then_some(pieces)
 }
 
-/// The pieces up to the end of a range, and what follows that; none: there is no such end.
+/// Parses up to the next unmatched `{end}`. Also returns the text after it, or `None` if the template ends first.
 fn pieces(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
     let mut pieces = Vec::new();
     let mut rest = template;
     while let Some((text, after)) = rest.split_once('{') {
-        // Inside of quotes there are no braces in any template.
+        // This assumes that quoted strings contain no braces.
         let (path, after) = after.split_once('}')?;
         if !text.is_empty() {
             pieces.push(Piece::Text(text.to_owned()));
@@ -64,7 +64,7 @@ fn pieces(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
     Some((pieces, None))
 }
 
-/// The steps of a path without braces.
+/// Parses a path, given without the surrounding braces.
 pub(crate) fn steps(path: &str) -> Option<Vec<Step>> {
     let mut steps = Vec::new();
     let mut rest = path;
@@ -86,7 +86,7 @@ pub(crate) fn steps(path: &str) -> Option<Vec<Step>> {
     Some(steps)
 }
 
-/// `.type=="Healthy"`.
+/// Parses an equality filter such as `.type=="Healthy"`.
 fn condition(filter: &str) -> Option<Step> {
     let (mut path, value) = filter.split_once("==")?;
     let value = value
@@ -102,7 +102,7 @@ fn condition(filter: &str) -> Option<Step> {
     Some(Step::Where(names, value.to_owned()))
 }
 
-/// `.name`, where a dot in the name is written `\.`.
+/// Parses `.name`, and returns the name and the remaining text. A dot in the name is escaped as `\.`.
 fn field(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('.')?;
     let mut name = String::new();
@@ -124,7 +124,7 @@ fn field(text: &str) -> Option<(String, &str)> {
     (!name.is_empty()).then(|| (name, &text[end..]))
 }
 
-/// What kubectl prints; what is missing is printed as nothing.
+/// Renders a template like kubectl. A missing field gives an empty string.
 #[must_use]
 pub fn print(template: &[Piece], object: &Value) -> String {
     let print = |piece: &Piece| match piece {
@@ -148,7 +148,7 @@ fn word(value: &Value) -> String {
     }
 }
 
-/// What a path leads to.
+/// Returns all values that a path matches.
 pub(crate) fn find<'a>(steps: &[Step], object: &'a Value) -> Vec<&'a Value> {
     let mut found = vec![object];
     for step in steps {
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_kubectl_prints() {
+    fn templates_render_like_kubectl_and_unsupported_syntax_is_rejected() {
         let object = json!({
             "metadata": {"name": "a", "labels": {"x.y/z": "1"}, "generation": 2},
             "list": [{"type": "A", "in": {"k": "v"}, "note": "one"}, {"type": "B", "note": "two"}],

@@ -1,4 +1,4 @@
-//! A kind in its versions, and how fields of objects are read.
+//! Describes the kinds that a server serves, and reads fields of JSON objects.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ use serde_json::Value;
 use crate::events;
 use crate::types::Type;
 
-/// All verbs of a kind that can be stored.
+/// The letters of all verbs that a stored kind supports.
 pub(crate) const ALL_VERBS: &str = "cdxglpuw";
 
-/// A kind, in all its versions.
+/// A built-in or custom kind, with all its served versions.
 #[derive(Clone, Debug)]
 pub(crate) struct Kind {
     pub(crate) group: String,
@@ -21,45 +21,44 @@ pub(crate) struct Kind {
     pub(crate) short: Vec<String>,
     pub(crate) categories: Vec<String>,
     pub(crate) namespaced: bool,
-    /// In the order of preference.
+    /// The preferred version comes first.
     pub(crate) versions: Vec<Version>,
     /// The version in which objects are stored.
     pub(crate) storage: String,
 }
 
-/// A kind in one version.
+/// One served version of a kind.
 #[derive(Clone, Debug)]
 pub(crate) struct Version {
     pub(crate) name: String,
     pub(crate) type_: Type,
     pub(crate) verbs: String,
     pub(crate) subresources: Vec<Subresource>,
-    /// What its CustomResourceDefinition says; none for a built-in kind.
+    /// `None` for a built-in kind.
     pub(crate) custom: Option<Arc<Custom>>,
 }
 
-/// What a definition says of one version of its kind.
+/// The settings of one version in a CustomResourceDefinition.
 #[derive(Debug)]
 pub(crate) struct Custom {
-    /// `openAPIV3Schema`.
+    /// The version's `openAPIV3Schema`.
     pub(crate) schema: Value,
-    /// `additionalPrinterColumns`.
+    /// The version's `additionalPrinterColumns`.
     pub(crate) columns: Value,
-    /// `subresources.scale`.
+    /// The version's `subresources.scale`.
     pub(crate) scale: Option<Value>,
-    /// Fields that can be selected by.
+    /// The JSON paths that field selectors may use.
     pub(crate) selectable: Vec<String>,
     pub(crate) rules: CompiledSchema,
-    /// Whether no rule looks at the status.
+    /// Whether no CEL rule reads the status.
     pub(crate) ignores_status: bool,
 }
 
-/// A part of an object that is addressed by itself.
 #[derive(Clone, Debug)]
 pub(crate) struct Subresource {
     pub(crate) name: String,
     pub(crate) kind: String,
-    /// Group and version of its kind, where those are not the parent's.
+    /// The group and version of `kind`, if they differ from the parent resource's.
     pub(crate) at: Option<(String, String)>,
     pub(crate) verbs: String,
 }
@@ -85,7 +84,7 @@ impl Version {
 }
 
 impl Kind {
-    /// As messages name it: `deployments.apps`.
+    /// Returns the group-qualified resource name, such as `deployments.apps`.
     pub(crate) fn resource(&self) -> String {
         match &*self.group {
             "" => self.plural.clone(),
@@ -93,7 +92,7 @@ impl Kind {
         }
     }
 
-    /// Under which name its objects are stored: events are the same in both of their groups.
+    /// Returns the name under which the store keeps this kind's objects. Both Event groups share one name.
     pub(crate) fn table(&self) -> String {
         match &*self.group {
             events::GROUP => self.plural.clone(),
@@ -101,7 +100,7 @@ impl Kind {
         }
     }
 
-    /// As validation names it: `Deployment.apps`.
+    /// Returns the group-qualified kind that validation errors use, such as `Deployment.apps`.
     pub(crate) fn full_name(&self) -> String {
         match &*self.group {
             "" => self.kind.clone(),
@@ -120,7 +119,6 @@ impl Kind {
         self.versions.iter().find(|version| version.name == name)
     }
 
-    /// Whether this is the built-in kind of that group and plural.
     pub(crate) fn is(&self, group: &str, plural: &str) -> bool {
         self.plural == plural && self.group == group
     }
@@ -130,9 +128,9 @@ impl Kind {
     }
 }
 
-/// Reads what is in an object. `serde_json` looks for escapes in every word of a pointer, and copies it.
+/// A faster alternative to `Value::pointer`, which unescapes and copies every segment.
 pub(crate) trait Lookup {
-    /// What `/metadata/name` leads to. Words have no `/` or `~`, and lead through objects.
+    /// Returns the value at a path such as `/metadata/name`. List indexes and `~` escapes are not supported.
     fn field(&self, path: &str) -> Option<&Value>;
 }
 
@@ -143,8 +141,8 @@ impl Lookup for Value {
     }
 }
 
-/// A text in an object, such as that of `/metadata/name`; empty when it is not there. The path leads through objects only,
-/// and its words have no `/` or `~`.
+/// Returns the string at a path such as `/metadata/name`, or an empty string if there is none. List indexes and `~`
+/// escapes are not supported.
 #[must_use]
 pub fn text<'a>(object: &'a Value, pointer: &str) -> &'a str {
     object

@@ -1,21 +1,21 @@
-//! A Kubernetes API server in memory, with the controllers that a cluster needs to look alive: for the demo, for suites
-//! on whole fleets, and for simulations.
+//! An in-memory Kubernetes API server, with simulated controllers. The demo, the fleet test suites and the simulations
+//! use it.
 //!
-//! A [`Server`] is faithful where the hub, the command line and kubectl look. The suite `simulator` sends the same requests to it
-//! and to a real server, and compares the answers; `docs/simulated-clusters.md` lists what it does not do.
+//! A [`Server`] behaves like a real API server in the areas that the hub, the CLI and kubectl use. The `simulator`
+//! suite sends the same requests to both and compares the responses. `docs/simulated-clusters.md` lists the limits.
 //!
-//! | module | what it does |
+//! | modules | purpose |
 //! |---|---|
-//! | `call`, `selector`, `proto` | what a request asks for |
-//! | `read`, `watch`, `table`, [`jsonpath`], `discovery` | answers |
-//! | `write`, `patch`, `strategic`, `scale`, `delete` | writes |
-//! | `store`, `state`, `events` | objects, their history, and who changes them |
-//! | [`builtin`], `types`, `decode`, `defaults`, `checks` | the kinds that every server has |
-//! | `roles`, `admission` | what users may do, and what policies refuse |
-//! | `custom`, `structural` | the kinds of CustomResourceDefinitions |
-//! | `fields`, `typed`, `managed` | who manages which fields, and server-side apply |
-//! | `control`, `workloads`, `pods`, `accounts` | the cluster's own controllers |
-//! | `service`, `listen`, `served` | the ways to a server, in the process and over TLS, and how many requests came |
+//! | `call`, `selector`, `proto` | parse requests |
+//! | `read`, `watch`, `table`, [`jsonpath`], `discovery` | serve reads |
+//! | `write`, `patch`, `strategic`, `scale`, `delete` | serve writes |
+//! | `store`, `state`, `events` | store objects and their history |
+//! | [`builtin`], `types`, `decode`, `defaults`, `checks` | decode, default and validate built-in kinds |
+//! | `roles`, `admission` | enforce RBAC and admission policies |
+//! | `custom`, `structural` | prune, default and validate custom resources |
+//! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
+//! | `control`, `workloads`, `pods`, `accounts` | simulate the cluster's controllers |
+//! | `service`, `listen`, `served` | accept requests in-process and over TLS, and count them |
 
 mod accounts;
 mod action;

@@ -1,4 +1,4 @@
-//! The server on a port of 127.0.0.1, for kubectl and other processes.
+//! Serves the API over TLS on 127.0.0.1, for kubectl and other processes.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -26,25 +26,25 @@ use windlass_cluster::clock;
 use crate::call;
 use crate::server::Server;
 
-/// Largest body of a request.
+/// The maximum size of a request body, in bytes.
 const BODY_LIMIT: usize = 8 << 20;
-/// The name of HTTP/2 in a TLS handshake.
+/// The ALPN protocol ID of HTTP/2.
 const HTTP2: &str = "h2";
 
-/// A certificate for 127.0.0.1 that servers of one process share.
+/// A self-signed certificate for 127.0.0.1 and localhost. Several servers can share it.
 #[derive(Clone)]
 pub struct Certificate {
     config: Arc<ServerConfig>,
-    /// In PEM.
+    /// The certificate in PEM format. It is its own CA.
     authority: String,
     key: String,
 }
 
 impl Certificate {
-    /// Makes one.
+    /// Generates a key and a self-signed certificate.
     ///
     /// # Errors
-    /// When the process has no TLS implementation.
+    /// Generating the key or certificate fails, or rustls rejects them.
     pub fn new() -> io::Result<Self> {
         let names = vec![Ipv4Addr::LOCALHOST.to_string(), "localhost".to_owned()];
         // A curve that real clusters use. The library's default, P-384, makes each handshake much more expensive.
@@ -66,18 +66,17 @@ impl Certificate {
         })
     }
 
-    /// The same, for servers that offer HTTP/2. A client then needs one connection, not one per watch.
+    /// Makes servers that use this certificate offer HTTP/2. A client then needs one connection, not one per watch.
     #[must_use]
     pub fn with_http2(mut self) -> Self {
         Arc::make_mut(&mut self.config).alpn_protocols = vec![HTTP2.into(), "http/1.1".into()];
         self
     }
 
-    /// Writes it into a folder, as `serving.crt` and `serving.key`, with its authority as `ca.crt`, for other servers of a
-    /// test.
+    /// Writes `serving.crt`, `serving.key` and `ca.crt` into a folder, so that other servers in a test can use them.
     ///
     /// # Errors
-    /// When the files can't be written.
+    /// A file can't be written.
     pub fn write(&self, folder: &std::path::Path) -> io::Result<()> {
         std::fs::write(folder.join("serving.crt"), &self.authority)?;
         std::fs::write(folder.join("ca.crt"), &self.authority)?;
@@ -85,7 +84,7 @@ impl Certificate {
     }
 }
 
-/// Connections whose handshake is done.
+/// An axum listener that yields HTTP/1.1 connections after their TLS handshake.
 struct Handshakes {
     done: mpsc::Receiver<(TlsStream<TcpStream>, SocketAddr)>,
     address: SocketAddr,
@@ -108,10 +107,10 @@ impl Listener for Handshakes {
 }
 
 impl Server {
-    /// Serves on a free port of 127.0.0.1 for as long as the process lives; gives the administrator's kubeconfig.
+    /// Serves on a free port of 127.0.0.1 until the process exits. Returns the administrator's kubeconfig.
     ///
     /// # Errors
-    /// When there is no free port.
+    /// No port can be bound.
     pub async fn listen(&self, name: &str, certificate: &Certificate) -> io::Result<Value> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
@@ -143,7 +142,7 @@ async fn accept(
 ) {
     loop {
         let Ok((stream, from)) = listener.accept().await else {
-            // Out of files, say: some will be closed.
+            // The process may be out of file descriptors. Retry after some are closed.
             clock::sleep(std::time::Duration::from_millis(50)).await;
             continue;
         };
@@ -166,7 +165,7 @@ async fn accept(
 
 async fn answer(server: Server, request: axum::extract::Request) -> Response {
     let (parts, body) = request.into_parts();
-    // Without a token there is nobody to answer.
+    // Require a token, because `Server::answer` treats a request without one as the administrator's.
     let is_anonymous = call::token(&parts.headers).is_none();
     let Ok(body) = to_bytes(body, BODY_LIMIT).await else {
         return status(413);

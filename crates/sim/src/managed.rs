@@ -1,4 +1,4 @@
-//! Who manages which fields of an object: managedFields, and what updates and applies make of them.
+//! Maintains managedFields for updates, and implements server-side apply.
 
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -10,21 +10,20 @@ use crate::refusal::{Cause, Refusal};
 use crate::typed::{compare, fields_of, merge, refused, remove, with_named};
 use crate::types::Type;
 
-/// Entries of updates that are kept; older ones become one.
+/// The maximum number of Update entries in managedFields. Older ones are merged.
 const MOST_UPDATERS: usize = 10;
-/// Who has what was there before anybody applied.
+/// The manager that gets the existing fields when an object without managedFields is first applied.
 const BEFORE_FIRST_APPLY: &str = "before-first-apply";
-/// Who has what was updated long ago.
+/// The manager of the merged oldest Update entries.
 const ANCIENT: &str = "ancient-changes";
 
-/// How somebody manages fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Operation {
     Apply,
     Update,
 }
 
-/// Who writes, and through which endpoint.
+/// The field manager of a write, with the request's API version, subresource and time.
 #[derive(Clone, Debug)]
 pub(crate) struct Who<'a> {
     pub(crate) manager: &'a str,
@@ -99,7 +98,7 @@ impl Manager {
             && (operation == Operation::Apply || self.api_version == who.api_version)
     }
 
-    /// As conflicts name it.
+    /// Formats the manager as in conflict messages.
     fn shown(&self) -> String {
         let mut shown = format!("{:?}", self.name);
         if !self.subresource.is_empty() {
@@ -121,7 +120,7 @@ fn managers_of(object: &Value) -> Vec<Manager> {
     entries.filter_map(Manager::of_json).collect()
 }
 
-/// Whether a request says that nobody is to manage anything.
+/// Whether a request clears managedFields by setting them to `[]` or `[{}]`.
 fn is_reset(object: &Value) -> bool {
     entries(object).is_some_and(|entries| match entries.as_slice() {
         [] => true,
@@ -163,7 +162,7 @@ fn put(object: &mut Value, mut managers: Vec<Manager>) {
     }
 }
 
-/// What nobody manages: identity, and what the server sets.
+/// Removes the fields that have no manager: the object's identity, and metadata that the server sets.
 fn stripped(fields: &Fields, subresource: &str, has_status: bool) -> Fields {
     const METADATA: [&str; 9] = [
         "name",
@@ -181,7 +180,7 @@ fn stripped(fields: &Fields, subresource: &str, has_status: bool) -> Fields {
     fields.below.remove("f:apiVersion");
     fields.below.remove("f:kind");
     match subresource {
-        // What an endpoint resets is not managed through it.
+        // A write to the status subresource owns only status fields, and other writes own none of them.
         "status" => fields.below.retain(|element, _| element == "f:status"),
         _ if has_status => drop(fields.below.remove("f:status")),
         _ => {}
@@ -201,8 +200,7 @@ fn stripped(fields: &Fields, subresource: &str, has_status: bool) -> Fields {
     fields
 }
 
-/// Writes managedFields into an object that somebody creates or updates. `old` is the object before, or what an empty
-/// one looks like.
+/// Sets the managedFields of `new` for a create or update. For a create, `old` is the kind's empty object.
 pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>, has_status: bool) {
     let exists = old.field("/metadata/uid").is_some();
     let mut managers = match who.subresource {
@@ -242,7 +240,7 @@ pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>,
     put(new, capped(managers));
 }
 
-/// The oldest entries of updates become one when there are too many.
+/// Merges the oldest Update entries until at most [`MOST_UPDATERS`] remain.
 fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
     managers.stable_sort_by(|a, b| {
         (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name))
@@ -263,7 +261,7 @@ fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
     managers
 }
 
-/// The object that an apply makes of a live one; `live` is what an empty one looks like when there is none.
+/// Returns the result of a server-side apply. If the object does not exist, `live` is the kind's empty object.
 pub(crate) fn applied(
     type_: &Type,
     live: &Value,
@@ -309,7 +307,7 @@ pub(crate) fn applied(
     };
     let comparison = compare(type_, Some(&plain), Some(&new));
     take(&mut managers, &comparison.set(), &comparison.removed, force)?;
-    // Only a change has a time.
+    // Update the entry's time only if the object changed.
     let time = match new == plain {
         true => last.and_then(|last| last.time),
         false => Some(who.now.to_string()),
@@ -323,7 +321,7 @@ pub(crate) fn applied(
     Ok(new)
 }
 
-/// Takes fields from their managers.
+/// Removes changed and deleted fields from their managers. Without `force`, changing a managed field is a conflict.
 fn take(
     managers: &mut [Manager],
     set: &Fields,
@@ -373,7 +371,7 @@ fn in_conflict(mut lost: Vec<(String, Vec<String>)>) -> Refusal {
     Refusal::apply_conflict(message, &causes)
 }
 
-/// What was applied last time and is not any more goes, unless somebody else has it.
+/// Removes the fields that a manager applied last time but omits now, unless another manager owns them.
 fn pruned(type_: &Type, merged: &Value, last: &Fields, set: &Fields, others: &[Manager]) -> Value {
     let last = with_named(type_, last);
     let present = |value: &Value| with_named(type_, &fields_of(type_, value));
@@ -386,7 +384,7 @@ fn pruned(type_: &Type, merged: &Value, last: &Fields, set: &Fields, others: &[M
     }
     let gone = all.without(&kept);
     let left = remove(type_, merged, &gone).unwrap_or_default();
-    // What went only because something above it did stays, if nobody had applied it.
+    // Remove only fields that this manager applied last time, so that unmanaged fields stay.
     let gone = all.without(&present(&left)).within(&last);
     remove(type_, merged, &gone).unwrap_or_default()
 }

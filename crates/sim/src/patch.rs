@@ -1,4 +1,4 @@
-//! Patches, and parts of objects that are written by themselves.
+//! Handles patch requests, including server-side apply.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::strategic;
 use crate::write::without_status;
 
 impl State {
-    /// Patches an object, or the part of it that a subresource is. Says whether it was created.
+    /// Patches an object or a subresource. The returned flag is true if an apply created the object.
     pub(crate) fn patch(
         &mut self,
         at: &At<'_>,
@@ -51,7 +51,6 @@ impl State {
         Ok((Written { object, warnings }, false))
     }
 
-    /// Server-side apply.
     fn apply(
         &mut self,
         at: &At<'_>,

@@ -1,5 +1,5 @@
-//! A Pod for each workload that can't run, so that the cause is where a real cluster has it. Other workloads have no
-//! Pods.
+//! Creates one failing Pod for each workload that can't run, so that the hub finds the cause as on a real cluster.
+//! Other workloads have no Pods.
 
 use serde_json::{Value, json};
 
@@ -16,7 +16,8 @@ pub(crate) enum Obstacle {
 }
 
 impl State {
-    /// Replaces what a workload owns with its failing Pod, if it has an obstacle. `revision` names its template.
+    /// Deletes the workload's simulated Pod, and creates a failing one if there is an obstacle. `revision` identifies
+    /// the workload's Pod template.
     pub(crate) fn see_to_pod(&mut self, workload: &Value, revision: &str, why: Option<Obstacle>) {
         let kind = text(workload, "/kind");
         if kind == "ReplicaSet" {
@@ -88,10 +89,10 @@ impl State {
     }
 }
 
-/// Annotation of the objects that this module creates. It deletes no others.
+/// The annotation on objects that this module creates. The module deletes only objects that have it.
 const MARK: &str = "windlass.dev/simulated";
 
-/// The metadata of an object that a controller makes from a template.
+/// Builds an object with only metadata: the template's labels, and a controller reference to `owner`.
 fn dependent(owner: &Value, template: &Value, revision: &str) -> Value {
     let reference = json!({ "apiVersion": owner["apiVersion"], "kind": owner["kind"],
         "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"], "controller": true });

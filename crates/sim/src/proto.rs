@@ -1,4 +1,5 @@
-//! Bodies in Kubernetes' protocol buffers: `kubectl create` sends some. Answers are JSON, which every client takes.
+//! Decodes protobuf request bodies, which `kubectl create` sends for some kinds. Responses are always JSON, which every
+//! client accepts.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -8,17 +9,17 @@ use serde_json::{Map as Object, Value, json};
 use crate::builtin;
 use crate::types::{Scalar, Type};
 
-/// What such a body begins with.
+/// The prefix of every Kubernetes protobuf body.
 const MAGIC: &[u8] = b"k8s\0";
 
-/// One field as it stands in a message.
+/// A field's value, by protobuf wire type.
 enum Wire<'a> {
     Number(u64),
     Double([u8; 8]),
     Bytes(&'a [u8]),
 }
 
-/// The fields of a message, with their numbers; none when it is malformed.
+/// Splits a message into field numbers and values. Returns `None` if it is malformed.
 fn fields(mut bytes: &[u8]) -> Option<Vec<(u64, Wire<'_>)>> {
     let mut found = Vec::new();
     while !bytes.is_empty() {
@@ -67,7 +68,7 @@ fn text(bytes: &[u8]) -> Option<String> {
     String::from_utf8(bytes.to_vec()).ok()
 }
 
-/// The object in a body; none when the body is in another form, or can't be read.
+/// Decodes a protobuf body to JSON. Returns `None` if the body is not protobuf, or is malformed.
 pub(crate) fn decode(body: &[u8]) -> Option<Value> {
     let envelope = fields(body.strip_prefix(MAGIC)?)?;
     let types = fields(part(&envelope, 1)?)?;
@@ -116,7 +117,7 @@ fn message(type_: &Type, bytes: &[u8]) -> Option<Value> {
 fn value(type_: &Type, wire: &Wire<'_>) -> Option<Value> {
     match (type_.resolved(), wire) {
         (Type::Scalar(Scalar::Bool), Wire::Number(number)) => Some(json!(*number != 0)),
-        // Negative numbers are sent as if they were large ones.
+        // Protobuf encodes negative integers in two's complement.
         (Type::Scalar(_), Wire::Number(number)) => Some(json!(number.cast_signed())),
         (Type::Scalar(_), Wire::Double(bytes)) => Some(json!(f64::from_le_bytes(*bytes))),
         (Type::Scalar(scalar), Wire::Bytes(bytes)) => match scalar {
@@ -146,7 +147,7 @@ fn time(bytes: &[u8]) -> Option<Value> {
     let message = fields(bytes)?;
     let nanos = i32::try_from(number(&message, 2)).ok()?;
     let time = Timestamp::new(number(&message, 1), nanos).ok()?;
-    // An empty time is none.
+    // An empty message means that the time is not set.
     Some(if bytes.is_empty() {
         Value::Null
     } else {
@@ -166,7 +167,7 @@ fn either(bytes: &[u8]) -> Option<Value> {
 mod tests {
     use super::*;
 
-    /// A field of a message.
+    /// Encodes a length-delimited field.
     fn put(number: u8, bytes: &[u8]) -> Vec<u8> {
         let mut field = vec![number << 3 | 2, u8::try_from(bytes.len()).unwrap()];
         field.extend(bytes);
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn what_kubectl_sends_is_read() {
+    fn protobuf_body_is_decoded_and_invalid_input_is_rejected() {
         let types = [put(1, b"v1"), put(2, b"ConfigMap")].concat();
         let data = put(2, &[put(1, b"k"), put(2, b"v")].concat());
         let raw = [put(1, &put(1, b"cm")), data].concat();

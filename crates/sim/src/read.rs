@@ -1,4 +1,4 @@
-//! Objects and lists, in the form that a client asks for.
+//! Handles get and list requests, and serializes objects in the requested format.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::state::{At, State};
 use crate::store::Stored;
 use crate::table::table;
 
-/// Fields that built-in kinds can be selected by.
+/// The fields of built-in kinds that field selectors may use, besides name and namespace.
 const SELECTABLE: [(&str, &[&str]); 8] = [
     (
         "pods",
@@ -58,7 +58,7 @@ const SELECTABLE: [(&str, &[&str]); 8] = [
     ),
 ];
 
-/// An object without its type, as it stands in a list of built-in ones.
+/// Serializes an object without apiVersion and kind, as in a list of a built-in kind.
 struct Untyped<'a>(&'a Value);
 
 impl Serialize for Untyped<'_> {
@@ -77,7 +77,7 @@ impl Serialize for Untyped<'_> {
     }
 }
 
-/// Only the metadata of an object.
+/// Serializes an object as PartialObjectMetadata.
 struct Partial<'a>(&'a Value);
 
 impl Serialize for Partial<'_> {
@@ -91,11 +91,11 @@ impl Serialize for Partial<'_> {
 }
 
 pub(crate) fn text(value: &impl Serialize) -> String {
-    // Only maps with keys that are no texts can't be written, and there are none.
+    // Serialization fails only for maps with non-string keys, and there are none here.
     serde_json::to_string(value).unwrap_or_default()
 }
 
-/// One object in a form.
+/// Serializes one object in the requested format. `with_head` includes a table's column definitions.
 pub(crate) fn shown(at: &At<'_>, object: &Stored, form: Form, with_head: bool) -> String {
     match form {
         Form::Table => {
@@ -112,7 +112,7 @@ pub(crate) fn shown(at: &At<'_>, object: &Stored, form: Form, with_head: bool) -
     }
 }
 
-/// Which objects a request is about.
+/// Parses the request's label and field selectors.
 pub(crate) fn selector(at: &At<'_>, query: &Query) -> Result<Selector, Refusal> {
     let builtin = SELECTABLE
         .iter()
@@ -132,7 +132,7 @@ pub(crate) fn selector(at: &At<'_>, query: &Query) -> Result<Selector, Refusal> 
     )
 }
 
-/// Where a list goes on: at which revision it began, and after which key.
+/// Decodes the `continue` token into the list's revision and the last key of the previous page.
 fn continued(query: &Query) -> Result<Option<(u64, String)>, Refusal> {
     let token = query.text("continue");
     if token.is_empty() {
@@ -146,7 +146,7 @@ fn continued(query: &Query) -> Result<Option<(u64, String)>, Refusal> {
     read.map(Some).ok_or_else(invalid)
 }
 
-/// A list, as text.
+/// Returns the body of a list response, with selectors and pagination applied.
 pub(crate) fn list(
     state: &State,
     at: &At<'_>,
@@ -203,7 +203,7 @@ pub(crate) fn list(
     Ok(written(at, &items, &metadata, form))
 }
 
-/// A list of objects, as text.
+/// Serializes objects as a list in the requested format.
 pub(crate) fn written(at: &At<'_>, items: &[Stored], metadata: &Value, form: Form) -> String {
     let (kind, api_version, items): (String, String, Vec<String>) = match form {
         Form::Table => return text(&table(at, items, metadata, true)),
@@ -236,7 +236,7 @@ pub(crate) fn written(at: &At<'_>, items: &[Stored], metadata: &Value, form: For
     )
 }
 
-/// The object that a request asks for.
+/// Returns the requested object, or its Scale.
 pub(crate) fn get(state: &State, at: &At<'_>) -> Result<Stored, Refusal> {
     let object = State::shown(at, state.read(at)?);
     match at.subresource {

@@ -1,4 +1,4 @@
-//! How the server says no, in the words of a real one.
+//! API errors, with the same codes and messages as a real API server.
 
 use std::fmt::Display;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use crate::action::Action;
 use crate::kinds::Kind;
 
-/// An answer that is a failure.
+/// An error response.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Refusal {
     pub(crate) code: u16,
@@ -16,7 +16,7 @@ pub(crate) struct Refusal {
     details: Value,
 }
 
-/// What is wrong with one field.
+/// A validation error in one field.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Cause {
     pub(crate) reason: &'static str,
@@ -96,12 +96,12 @@ impl Refusal {
         Value::Object(details)
     }
 
-    /// There is no such group and version. The server says so in a word and not in an object.
+    /// The group version is not served. The response is plain text, not a Status.
     pub(crate) fn no_page() -> Self {
         Self::new(404, "", "404 page not found")
     }
 
-    /// The body of the answer.
+    /// Returns the response body.
     pub(crate) fn text(&self) -> String {
         match (self.code, self.reason) {
             (404, "") => format!("{}\n", self.message),
@@ -109,7 +109,7 @@ impl Refusal {
         }
     }
 
-    /// There is no such kind, or nothing at such a path.
+    /// The resource or path does not exist.
     pub(crate) fn no_resource() -> Self {
         let message = "the server could not find the requested resource";
         Self {
@@ -157,7 +157,7 @@ impl Refusal {
         Self::conflict(kind, name, why)
     }
 
-    /// Fields of an apply belong to others.
+    /// A server-side apply conflicts with other field managers.
     pub(crate) fn apply_conflict(message: String, causes: &[Cause]) -> Self {
         Self {
             details: json!({ "causes": causes.iter().map(Cause::to_json).collect::<Vec<_>>() }),
@@ -177,7 +177,7 @@ impl Refusal {
         }
     }
 
-    /// A user has no role for it.
+    /// RBAC does not allow the user's action.
     pub(crate) fn not_allowed(user: &str, action: &Action) -> Self {
         let Action {
             verb,
@@ -214,7 +214,7 @@ impl Refusal {
         }
     }
 
-    /// A policy refuses it.
+    /// A ValidatingAdmissionPolicy denied the request.
     pub(crate) fn denied(kind: &Kind, name: &str, why: &str) -> Self {
         Self {
             code: 422,
@@ -252,12 +252,12 @@ impl Refusal {
         Self::new(400, "BadRequest", message)
     }
 
-    /// An error that the server has no reason for.
+    /// An internal server error, which has no `reason`.
     pub(crate) fn failed(message: impl Into<String>) -> Self {
         Self::new(500, "", message)
     }
 
-    /// An apply has to say who applies.
+    /// A server-side apply lacks the `fieldManager` parameter.
     pub(crate) fn no_manager() -> Self {
         let cause = Cause::required("fieldManager", "is required for apply patch");
         Self {
@@ -273,7 +273,7 @@ impl Refusal {
         }
     }
 
-    /// A custom object can't be replaced whatever it is like now.
+    /// An update of a custom resource lacks a resourceVersion.
     pub(crate) fn no_version(kind: &Kind, name: &str) -> Self {
         let why = "must be specified for an update";
         let cause = Cause::invalid("metadata.resourceVersion", &json!(0), why);
@@ -290,7 +290,7 @@ impl Refusal {
         }
     }
 
-    /// An object is not the one that is to be deleted.
+    /// The UID or resourceVersion precondition of a delete does not match.
     pub(crate) fn precondition(kind: &Kind, name: &str, why: &str) -> Self {
         let message = format!(
             "Operation cannot be fulfilled on {} {name:?}: {why}",
@@ -304,7 +304,7 @@ impl Refusal {
         }
     }
 
-    /// A JSON patch does not fit.
+    /// A JSON patch can't be applied to the object.
     pub(crate) fn unfit_patch() -> Self {
         Self {
             details: json!({}),
@@ -338,7 +338,7 @@ impl Refusal {
         Self::new(401, "Unauthorized", "Unauthorized")
     }
 
-    /// The version that was asked for is not kept any more.
+    /// The requested resourceVersion has been compacted.
     pub(crate) fn expired(message: impl Into<String>) -> Self {
         Self::new(410, "Expired", message)
     }
@@ -351,7 +351,7 @@ impl Refusal {
         )
     }
 
-    /// The answer as an object.
+    /// Returns the error as a Status object.
     pub(crate) fn status(&self) -> Value {
         let mut status = json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",

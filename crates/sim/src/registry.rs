@@ -1,4 +1,4 @@
-//! The kinds of a server: the built-in ones, and those of CustomResourceDefinitions.
+//! The registry of a server's built-in and custom kinds.
 
 use std::sync::{Arc, OnceLock};
 
@@ -7,11 +7,10 @@ use windlass_api::collections::StableSort;
 use crate::builtin;
 use crate::kinds::Kind;
 
-/// The kinds that a server has at the moment.
 #[derive(Clone, Debug)]
 pub(crate) struct Kinds {
     custom: Vec<Arc<Kind>>,
-    /// What the server tells of all kinds at once: of the core group, and of the others.
+    /// The cached aggregated discovery documents for `/apis` and `/api`.
     told: [Arc<OnceLock<String>>; 2],
 }
 
@@ -23,14 +22,14 @@ impl Kinds {
         }
     }
 
-    /// The discovery of all kinds, made when it is asked for first.
+    /// Returns a cached aggregated discovery document, and builds it on first use.
     pub(crate) fn told(&self, core: bool, make: impl FnOnce() -> String) -> String {
         let [others, own] = &self.told;
         let told = if core { own } else { others };
         told.get_or_init(make).clone()
     }
 
-    /// Built-in ones first, then those of definitions by group and name.
+    /// Returns the built-in kinds, then the custom kinds sorted by group and plural.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<Kind>> {
         builtin::kinds().iter().chain(&self.custom)
     }
@@ -40,13 +39,13 @@ impl Kinds {
         builtin::find(group, plural).or_else(custom)
     }
 
-    /// By the name that objects are stored under: `deployments.apps`.
+    /// Finds a kind by its group-qualified resource name, such as `deployments.apps`.
     pub(crate) fn of(&self, resource: &str) -> Option<&Arc<Kind>> {
         let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
         self.find(group, plural)
     }
 
-    /// Puts the kind of a definition in place of what it was before.
+    /// Adds or replaces a custom kind.
     pub(crate) fn define(&mut self, kind: Kind) {
         self.undefine(&kind.group, &kind.plural);
         self.custom.push(Arc::new(kind));

@@ -1,4 +1,4 @@
-//! What users may do: the rules of the Roles and ClusterRoles that are bound to them.
+//! Authorizes requests with RBAC.
 
 use serde_json::Value;
 
@@ -9,16 +9,15 @@ use crate::state::State;
 
 const MASTERS: &str = "system:masters";
 const ACCOUNTS: &str = "system:serviceaccounts";
-/// The user that a server's own kubeconfig stands for.
+/// The user in the kubeconfig that a server generates.
 pub(crate) const ADMIN: &str = "admin";
-/// What everybody may ask about themselves.
+/// Resources that every user may create, to ask about their own identity and permissions.
 const ABOUT_ONESELF: [&str; 3] = [
     "selfsubjectaccessreviews",
     "selfsubjectreviews",
     "selfsubjectrulesreviews",
 ];
 
-/// The groups that a user is in.
 pub(crate) fn groups(user: &str) -> Vec<String> {
     let mut groups = vec!["system:authenticated".to_owned()];
     if user == ADMIN {
@@ -36,7 +35,6 @@ fn words<'a>(value: &'a Value, field: &str) -> impl Iterator<Item = &'a str> {
     list.filter_map(Value::as_str)
 }
 
-/// Whether a rule of a role allows something.
 fn allows(rule: &Value, action: &Action) -> bool {
     let has =
         |field: &str, wanted: &str| words(rule, field).any(|word| word == "*" || word == wanted);
@@ -49,7 +47,7 @@ fn allows(rule: &Value, action: &Action) -> bool {
         && (names.peek().is_none() || names.any(|name| name == action.name))
 }
 
-/// Whether a binding names a user or one of their groups.
+/// Whether a binding's subjects include the user or one of the user's groups.
 fn binds(binding: &Value, user: &str, groups: &[String]) -> bool {
     let mut subjects = binding["subjects"].as_array().into_iter().flatten();
     subjects.any(|subject| {
@@ -79,7 +77,7 @@ impl State {
         let everywhere = self
             .store
             .list("clusterrolebindings.rbac.authorization.k8s.io", "");
-        // An empty namespace would list those of all.
+        // Skip RoleBindings for cluster-scoped requests, because an empty namespace would list all of them.
         let inside = (!action.namespace.is_empty()).then(|| {
             self.store
                 .list("rolebindings.rbac.authorization.k8s.io", &action.namespace)
@@ -105,7 +103,7 @@ impl State {
         rules.into_iter().flatten().any(|rule| allows(rule, action))
     }
 
-    /// Refuses what a user may not do.
+    /// Returns a Forbidden error unless RBAC allows the action.
     pub(crate) fn authorize(&self, user: &str, action: &Action) -> Result<(), Refusal> {
         match self.may(user, action) {
             true => Ok(()),
@@ -121,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules() {
+    fn rbac_rule_matches_verb_group_resource_and_name() {
         let rule = json!({ "verbs": ["get", "list"], "apiGroups": ["", "apps"],
             "resources": ["configmaps", "deployments/scale", "*/status"] });
         let named = json!({ "verbs": ["*"], "apiGroups": [""], "resources": ["*"], "resourceNames": ["a"] });
@@ -149,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn whom_a_binding_names() {
+    fn binding_subjects_match_users_groups_and_service_accounts() {
         let binding = json!({ "metadata": { "namespace": "a" }, "subjects": [
             { "kind": "ServiceAccount", "name": "s" }, { "kind": "User", "name": "u" },
             { "kind": "Group", "name": "system:serviceaccounts:b" } ] });

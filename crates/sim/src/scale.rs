@@ -1,4 +1,4 @@
-//! The subresource `scale`: how many replicas an object wants, whatever its kind.
+//! Implements the `scale` subresource for built-in and custom kinds.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use crate::kinds::text;
 use crate::refusal::{Cause, Refusal};
 use crate::state::At;
 
-/// JSON pointers to the wanted and the present replicas, and to the selector.
+/// Returns the JSON pointers to the desired replicas, the current replicas and the selector.
 fn paths(at: &At<'_>) -> [String; 3] {
     let custom = at
         .version
@@ -28,7 +28,7 @@ fn paths(at: &At<'_>) -> [String; 3] {
     ]
 }
 
-/// The Scale of an object.
+/// Builds the Scale of an object.
 pub(crate) fn of(at: &At<'_>, object: &Value) -> Value {
     let [wanted, present, selector] = paths(at);
     let metadata = &object["metadata"];
@@ -58,7 +58,7 @@ pub(crate) fn of(at: &At<'_>, object: &Value) -> Value {
     scale
 }
 
-/// The object as a Scale wants it.
+/// Returns the object with the replica count of `scale`.
 pub(crate) fn onto(at: &At<'_>, object: &Value, scale: &Value) -> Result<Value, Refusal> {
     let replicas = scale["spec"].get("replicas").cloned().unwrap_or(json!(0));
     if replicas.as_i64().is_none_or(|replicas| replicas < 0) {

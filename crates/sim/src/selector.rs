@@ -1,15 +1,14 @@
-//! Selectors of labels and fields, as parameters of lists and watches have them.
+//! Parses and evaluates the label and field selectors of lists and watches.
 
 use serde_json::Value;
 
 use crate::kinds::{Lookup, text};
 use crate::refusal::Refusal;
 
-/// Which objects are meant.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Selector {
     labels: Vec<Requirement>,
-    /// Path, value, and whether it has to have it.
+    /// Each entry is a JSON pointer, a value, and true for `=` or false for `!=`.
     fields: Vec<(String, String, bool)>,
 }
 
@@ -28,7 +27,7 @@ enum Test {
 }
 
 impl Selector {
-    /// `selectable` are the fields that the kind can be selected by, besides name and namespace.
+    /// `selectable` lists the fields that the kind supports in field selectors, besides name and namespace.
     pub(crate) fn parse(labels: &str, fields: &str, selectable: &[&str]) -> Result<Self, Refusal> {
         let labels = split(labels).into_iter().map(|part| requirement(&part));
         let labels: Option<Vec<Requirement>> = labels.collect();
@@ -95,7 +94,7 @@ impl Selector {
     }
 }
 
-/// The parts between commas, but for those in parentheses.
+/// Splits a selector at the commas outside parentheses.
 fn split(text: &str) -> Vec<String> {
     let (mut parts, mut depth) = (vec![String::new()], 0);
     for character in text.chars() {
@@ -161,7 +160,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_is_selected() {
+    fn label_and_field_selectors_match_objects_and_reject_bad_input() {
         let object = json!({"metadata": {"name": "a", "labels": {"app": "web", "tier": "1"}}, "spec": {"node": "n"}});
         for (labels, fields, expected) in [
             ("", "", true),

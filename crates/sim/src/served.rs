@@ -1,4 +1,4 @@
-//! How many requests a server has served, as its metrics tell.
+//! Counts requests for the `apiserver_request_total` metric.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -7,7 +7,6 @@ use http::request::Parts;
 
 use crate::call::{PatchType, Path, Query, patch_type, verb};
 
-/// What a request is counted under.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Labels {
     code: u16,
@@ -18,7 +17,6 @@ struct Labels {
     version: String,
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Served(BTreeMap<Labels, u64>);
 
@@ -50,7 +48,7 @@ impl Served {
         *self.0.entry(labels).or_default() += 1;
     }
 
-    /// As the server's page has it.
+    /// Formats the counters in the Prometheus text format.
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         for (of, count) in &self.0 {

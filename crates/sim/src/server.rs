@@ -1,4 +1,4 @@
-//! The server: requests come in, answers go out.
+//! The public [`Server`] type. It authenticates, authorizes and routes requests.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -33,11 +33,11 @@ use crate::state::{At, How, State, Token, Workloads, Written};
 use crate::store::Store;
 use crate::watch::watch;
 
-/// The body of an answer.
+/// The body of a response.
 pub enum Answer {
-    /// All of it.
+    /// A complete body. It becomes `None` once it has been read.
     Whole(Option<Bytes>),
-    /// The lines of a watch, as they come.
+    /// The stream of a watch's events, one JSON object per line.
     Lines(Pin<Box<dyn Stream<Item = Bytes> + Send>>),
 }
 
@@ -59,30 +59,30 @@ impl http_body::Body for Answer {
     }
 }
 
-/// An API server in memory, and the controllers of its cluster. Clones are the same server.
+/// An in-memory API server with simulated controllers. Clones share the same state.
 #[derive(Clone)]
 pub struct Server {
     pub(crate) shared: Arc<Shared>,
 }
 
-// parking_lot's locks lack these marks, which are a part of the public API.
+// These traits are part of the public API, but parking_lot's locks don't implement them.
 impl std::panic::UnwindSafe for Server {}
 impl std::panic::RefUnwindSafe for Server {}
 
-/// A node of a cluster.
+/// A node to add with [`Server::add_node`].
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {
-    /// Its name.
+    /// The name of the Node object.
     pub name: &'a str,
-    /// Its labels.
+    /// The labels that a Pod's `nodeSelector` is matched against.
     pub labels: &'a [(&'a str, &'a str)],
-    /// What it has for pods.
+    /// Allocatable CPU, as a quantity such as `4`.
     pub cpu: &'a str,
-    /// What it has for pods.
+    /// Allocatable memory, as a quantity such as `16Gi`.
     pub memory: &'a str,
 }
 
-/// The objects of a server at some moment, as a backup of etcd has them.
+/// A copy of a server's state, like an etcd backup.
 #[derive(Clone)]
 pub struct Backup {
     store: Store,
@@ -91,7 +91,7 @@ pub struct Backup {
     admin: String,
 }
 
-/// What is answered.
+/// A response that is not a watch.
 struct Reply {
     code: u16,
     type_: &'static str,
@@ -124,8 +124,8 @@ impl Default for Server {
 }
 
 impl Server {
-    /// Starts a server with what every cluster has. Its controllers run on the present runtime for as long as the
-    /// server exists.
+    /// Starts a server with the standard namespaces. Its controllers run on the current Tokio runtime until the server
+    /// is dropped.
     #[must_use]
     pub fn new() -> Self {
         let admin = format!("{:016x}{:016x}", clock::random(), clock::random());
@@ -155,7 +155,7 @@ impl Server {
         Self { shared }
     }
 
-    /// The server that a backup was made of, as it was then.
+    /// Starts a new server from a backup. It accepts the same tokens as the original server.
     #[must_use]
     pub fn of(backup: &Backup) -> Self {
         let server = Self::with(State::new(), backup.admin.clone());
@@ -163,7 +163,7 @@ impl Server {
         server
     }
 
-    /// The objects of a resource as they are stored, for who watches over a simulation: `configmaps`, `deployments.apps`.
+    /// Returns the stored objects of a resource such as `configmaps` or `deployments.apps`, without sending a request.
     #[must_use]
     pub fn objects(&self, resource: &str) -> Vec<Arc<Value>> {
         let state = self.shared.state();
@@ -171,7 +171,7 @@ impl Server {
         objects.map(|(_, object)| Arc::clone(object)).collect()
     }
 
-    /// The administrator's kubeconfig, for where the server can be reached.
+    /// Returns the administrator's kubeconfig, with `address` as the server URL.
     #[must_use]
     pub fn kubeconfig(&self, name: &str, address: &str) -> Value {
         json!({
@@ -182,7 +182,7 @@ impl Server {
         })
     }
 
-    /// Creates an object, for who sets a scene: what is refused shows in the answer to who looks for it.
+    /// Creates an object in the collection at this URL path, to set up a test or demo. Errors are ignored.
     pub fn put(&self, collection: &str, object: &Value) {
         let request = Request::post(collection)
             .header(header::USER_AGENT, "kube-apiserver")
@@ -192,7 +192,7 @@ impl Server {
         }
     }
 
-    /// The objects as they are.
+    /// Copies the current objects, kinds and tokens.
     #[must_use]
     pub fn backup(&self) -> Backup {
         let state = self.shared.state();
@@ -204,13 +204,12 @@ impl Server {
         }
     }
 
-    /// Puts the objects of a backup in place of those that there are. Connections break, as they do when etcd is
-    /// restored.
+    /// Replaces all objects with those of a backup. Open watches end, as they do when etcd is restored.
     pub fn restore(&self, backup: &Backup) {
         let mut state = self.shared.state();
         state.store = backup.store.clone();
         state.kinds = backup.kinds.clone();
-        // Tokens are good by their signature, also those that the backup does not know.
+        // A real server checks tokens by signature, so those issued after the backup stay valid.
         state.tokens.extend(backup.tokens.clone());
         state.store.compact();
         state.epoch += 1;
@@ -220,18 +219,18 @@ impl Server {
         self.shared.wake.notify_one();
     }
 
-    /// Forgets what has happened so far: watches that have not seen it have to begin anew.
+    /// Drops the change history. Clients that watch from an older resourceVersion must list again.
     pub fn compact(&self) {
         self.shared.state().store.compact();
     }
 
-    /// How often all connections to the server have broken: it was stopped, or restored.
+    /// Returns how often the server was stopped or restored. Each time, all connections break.
     #[must_use]
     pub fn epoch(&self) -> u64 {
         self.shared.state().epoch
     }
 
-    /// Whether the server answers. Connections break when it stops.
+    /// Starts or stops the server. Stopping it breaks all connections.
     pub fn set_up(&self, is_up: bool) {
         let mut state = self.shared.state();
         state.is_up = is_up;
@@ -239,7 +238,7 @@ impl Server {
         state.signals.notify_all();
     }
 
-    /// Whether the server hangs: it takes requests, and answers none until it goes on.
+    /// Freezes or unfreezes the server. A frozen server accepts requests, but responds only after it is unfrozen.
     pub fn set_frozen(&self, is_frozen: bool) {
         self.shared.frozen.set(is_frozen);
     }
@@ -249,7 +248,7 @@ impl Server {
         *self.shared.delay.lock() = delay;
     }
 
-    /// How the workloads of the cluster behave from now on.
+    /// Changes how workloads behave, including those that already exist.
     pub fn set_workloads(&self, workloads: Workloads) {
         let mut state = self.shared.state();
         state.workloads = workloads;
@@ -258,7 +257,7 @@ impl Server {
         self.shared.wake.notify_one();
     }
 
-    /// Adds a node, which is ready.
+    /// Adds a node in the Ready state.
     pub fn add_node(&self, node: &Node<'_>) {
         let room = json!({ "cpu": node.cpu, "memory": node.memory, "pods": "110" });
         let labels: serde_json::Map<String, Value> = node
@@ -281,7 +280,8 @@ impl Server {
         }
     }
 
-    /// Answers a request.
+    /// Handles a request immediately, even if the server is frozen. A request without a token acts as the
+    /// administrator.
     #[must_use]
     pub fn answer(&self, request: Request<Bytes>) -> Response<Answer> {
         let (parts, body) = request.into_parts();
@@ -292,7 +292,7 @@ impl Server {
             Err(refusal) => refusal.code,
         };
         self.shared.state().served.count(&parts, code);
-        // The write has given the controllers something to do.
+        // A write may have queued tasks for the controllers.
         if parts.method != http::Method::GET {
             self.shared.wake.notify_one();
         }
@@ -481,7 +481,7 @@ fn scaled(at: &At<'_>, written: &Written) -> Reply {
     Reply::ok(crate::scale::of(at, &written.object).to_string())
 }
 
-/// A body, which may be absent; of an apply it may be YAML.
+/// Decodes a protobuf, JSON or YAML request body. An empty body gives null.
 fn decoded(body: &Bytes) -> Result<Value, Refusal> {
     if body.is_empty() {
         return Ok(Value::Null);
@@ -496,7 +496,7 @@ fn decoded(body: &Bytes) -> Result<Value, Refusal> {
         })
 }
 
-/// Questions that are asked by creating something that is not stored.
+/// Handles create requests that store nothing: TokenRequests and subject reviews. Returns `None` for all others.
 fn review(
     state: &mut State,
     at: &At<'_>,

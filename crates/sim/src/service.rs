@@ -1,4 +1,4 @@
-//! The server as a client without a socket has it.
+//! Connects clients in the same process to a server, without a socket.
 
 use std::future::Future;
 use std::io;
@@ -12,21 +12,21 @@ use tower::BoxError;
 
 use crate::server::Server;
 
-/// A tower service that answers as the server does.
+/// A tower service that passes requests to a [`Server`].
 #[derive(Clone)]
 pub struct Service(Server);
 
 impl Server {
-    /// The server for a client of the same process.
+    /// Returns a tower service for clients in the same process.
     #[must_use]
     pub fn service(&self) -> Service {
         Service(self.clone())
     }
 
-    /// Answers a request as soon as the server does; an error when it is down.
+    /// Handles a request. Waits while the server is frozen.
     ///
     /// # Errors
-    /// When nothing comes back.
+    /// The server is down, or the request body can't be read.
     pub async fn exchange(
         &self,
         request: Request<Body>,
@@ -41,7 +41,7 @@ impl Server {
         Ok(answer.map(|body| Box::new(body) as Box<DynBody>))
     }
 
-    /// A client that may do everything.
+    /// Returns an in-process client with the administrator's rights.
     #[must_use]
     pub fn client(&self) -> Client {
         Client::new(self.service(), "default")

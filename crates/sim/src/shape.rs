@@ -1,4 +1,4 @@
-//! How values merge, by their types.
+//! Determines from its type how a value merges in server-side apply.
 
 use std::sync::LazyLock;
 
@@ -8,15 +8,15 @@ use windlass_api::collections::CollectMap;
 use crate::builtin;
 use crate::types::{By, List, Map, Type};
 
-/// A map of anything.
+/// The type of an object without a schema.
 static FREE: LazyLock<Map> = LazyLock::new(|| Map {
     others: Some(Type::Any),
     ..Map::default()
 });
 
-/// How a value merges.
+/// Whether a value merges atomically, by list item, or by field.
 pub(crate) enum Shape<'a> {
-    /// As one value.
+    /// The value is replaced as a whole.
     Leaf,
     List(&'a List),
     Map(&'a Map),
@@ -30,7 +30,6 @@ impl Type {
         }
     }
 
-    /// How a value of this type merges.
     pub(crate) fn shape(&self, value: &Value) -> Shape<'_> {
         match (self.resolved(), value) {
             (Self::Map(map), Value::Object(_) | Value::Null) if !map.whole => Shape::Map(map),
@@ -42,7 +41,6 @@ impl Type {
         }
     }
 
-    /// The map, if this is one.
     pub(crate) fn map(&self) -> Option<&Map> {
         match self.resolved() {
             Self::Map(map) => Some(map),
@@ -52,7 +50,8 @@ impl Type {
 }
 
 impl List {
-    /// What an item is called in a set of fields; none when it has none of the keys.
+    /// Returns the item's path element in a field set, such as `k:{"name":"x"}`. Returns `None` if the list is atomic
+    /// or the item has none of its keys.
     pub(crate) fn element(&self, item: &Value) -> Option<String> {
         match &self.by {
             By::Nothing => None,

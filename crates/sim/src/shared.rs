@@ -12,7 +12,7 @@ use crate::state::State;
 pub(crate) struct Shared {
     pub(crate) state: Mutex<State>,
     pub(crate) wake: Arc<Notify>,
-    /// Whether the server hangs.
+    /// While this is set, requests and watches wait.
     pub(crate) frozen: Flag,
     /// How long a request over the network waits before it is processed.
     pub(crate) delay: Mutex<Duration>,

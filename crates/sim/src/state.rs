@@ -1,4 +1,4 @@
-//! What a server has in memory, and the writes that change it.
+//! A server's in-memory state, and the steps that all writes share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::served::Served;
 use crate::store::{Place, Signals, Store, Stored, key};
 use crate::{defaults, events, structural};
 
-/// Built-in kinds whose objects count their generations.
+/// Built-in kinds that have `metadata.generation`.
 const WITH_GENERATION: [&str; 26] = [
     "Deployment",
     "ReplicaSet",
@@ -49,42 +49,42 @@ const WITH_GENERATION: [&str; 26] = [
     "DeviceClass",
 ];
 
-/// Size of an object that etcd takes.
+/// The maximum size of an object in etcd: 1.5 MiB.
 const LARGEST: usize = 3 << 19;
 
-/// A token of a ServiceAccount.
+/// An issued ServiceAccount token.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
-    /// `system:serviceaccount:NAMESPACE:NAME`.
+    /// The user name, `system:serviceaccount:NAMESPACE:NAME`.
     pub(crate) user: String,
-    /// UID of the account.
+    /// The UID of the ServiceAccount.
     pub(crate) account: String,
     pub(crate) expires: Option<Timestamp>,
 }
 
-/// One thing to see to.
+/// A queued task for the simulated controllers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Task {
-    /// A namespace gets what each one has, or is emptied.
+    /// Create a namespace's default objects, or empty it if it is terminating.
     Namespace(String),
-    /// A definition is served, or its objects go.
+    /// Serve a CRD's kind, or delete its objects if it is terminating.
     Definition(String),
-    /// An object goes with its owners.
+    /// Garbage-collect an object if its owners no longer exist.
     Collect(Place),
-    /// An object is deleted that has to wait for what it owns.
+    /// Continue an orphan or foreground deletion.
     Finish(Place),
-    /// A workload's pods come up.
+    /// Update a workload's status.
     Workload(Place),
-    /// A Secret gets a token.
+    /// Fill in a ServiceAccount token Secret.
     Token(Place),
 }
 
 /// How workloads behave on a cluster.
 #[derive(Clone, Debug)]
 pub struct Workloads {
-    /// How long pods take until they are ready; none: nothing runs them, as on a hub.
+    /// How long Pods take to become ready. With `None`, they never run, as on a hub cluster.
     pub ready_after: Option<Duration>,
-    /// Images that can't be pulled: a pod that has one is never ready.
+    /// Images that can't be pulled. A Pod that uses one never becomes ready.
     pub missing_images: BTreeSet<String>,
 }
 
@@ -97,7 +97,6 @@ impl Default for Workloads {
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct State {
     pub(crate) store: Store,
@@ -105,16 +104,16 @@ pub(crate) struct State {
     pub(crate) signals: Signals,
     pub(crate) tokens: BTreeMap<String, Token>,
     pub(crate) workloads: Workloads,
-    /// What the cluster's controllers are to do, and when.
+    /// The controllers' tasks, ordered by due time.
     pub(crate) due: BTreeSet<(Instant, Task)>,
     pub(crate) served: Served,
-    /// Whether the server answers.
+    /// While this is false, all requests fail.
     pub(crate) is_up: bool,
-    /// How often all connections have broken.
+    /// Increases each time the server is stopped or restored, which ends all watches.
     pub(crate) epoch: u64,
 }
 
-/// Which object, or collection, is meant.
+/// The object or collection that a request addresses.
 #[derive(Clone, Debug)]
 pub(crate) struct At<'a> {
     pub(crate) kind: &'a Kind,
@@ -124,24 +123,24 @@ pub(crate) struct At<'a> {
     pub(crate) subresource: &'a str,
 }
 
-/// How somebody writes.
+/// The options of a write request, and its user.
 #[derive(Clone, Debug)]
 pub(crate) struct How<'a> {
     pub(crate) manager: &'a str,
-    /// Who the server takes the client for.
+    /// The authenticated or impersonated user.
     pub(crate) user: &'a str,
-    /// Whether the request names the manager.
+    /// Whether the request has the `fieldManager` parameter.
     pub(crate) is_named: bool,
     pub(crate) dry_run: bool,
     pub(crate) validation: Validation,
     pub(crate) force: bool,
 }
 
-/// Who the cluster's own controllers are.
+/// The user name of the simulated controllers.
 pub(crate) const CONTROLLER: &str = "system:kube-controller-manager";
 
 impl How<'_> {
-    /// As the cluster's own controllers do.
+    /// Returns the options for writes by the simulated controllers.
     pub(crate) fn controller() -> How<'static> {
         How {
             manager: "kube-controller-manager",
@@ -154,7 +153,7 @@ impl How<'_> {
     }
 }
 
-/// An object as it was written, and what the server warns of.
+/// The object after a write, and the warnings for the client.
 #[derive(Debug)]
 pub(crate) struct Written {
     pub(crate) object: Stored,
@@ -188,7 +187,7 @@ impl At<'_> {
         }
     }
 
-    /// What an object without anything looks like.
+    /// Returns the kind's empty object, with which a new object is compared to compute managedFields.
     pub(crate) fn empty(&self) -> Value {
         match &self.version.custom {
             Some(_) => json!({ "metadata": {} }),
@@ -201,7 +200,7 @@ impl At<'_> {
     }
 }
 
-/// A UID that nothing else has.
+/// Generates a random UID in the UUID v4 format.
 pub(crate) fn uid() -> String {
     let (a, b) = (clock::random(), clock::random());
     format!(
@@ -234,7 +233,7 @@ impl State {
         found.ok_or_else(|| Refusal::not_found(at.kind, at.name))
     }
 
-    /// Checks that a body is about what the path names, and completes it.
+    /// Checks that the body's apiVersion, kind, namespace and name match the URL, and fills in those that are missing.
     pub(crate) fn addressed(at: &At<'_>, mut body: Value) -> Result<Value, Refusal> {
         let (api_version, kind) = (at.api_version(), at.kind.kind.as_str());
         let (given, given_kind) = (text(&body, "/apiVersion"), text(&body, "/kind"));
@@ -292,7 +291,8 @@ impl State {
         Ok(body)
     }
 
-    /// An object with what the server knows of it, and with its defaults.
+    /// Drops unknown fields and applies defaults. `validation` decides whether unknown fields cause a warning or an
+    /// error.
     pub(crate) fn normalised(
         at: &At<'_>,
         mut object: Value,
@@ -343,7 +343,7 @@ impl State {
         Ok(object)
     }
 
-    /// An object as it is shown in a version.
+    /// Converts a stored object to the requested API version.
     pub(crate) fn shown(at: &At<'_>, object: &Stored) -> Stored {
         let api_version = at.api_version();
         if text(object, "/apiVersion") == api_version {
@@ -361,10 +361,11 @@ impl State {
         Arc::new(shown)
     }
 
-    /// Whether an object is small enough for etcd. Those of custom kinds are stored as JSON, the others as protobuf.
+    /// Rejects an object that is too large for etcd. Custom resources are stored as JSON, and other objects as
+    /// protobuf.
     pub(crate) fn fits(at: &At<'_>, object: &Value) -> Result<(), Refusal> {
         let size = match (size(object), &at.version.custom) {
-            // Escaped, a character takes six bytes at most.
+            // JSON escapes a character to at most six bytes, so only larger objects need the exact size.
             (about, Some(_)) if about > LARGEST / 6 => stored_size(object),
             (about, _) => about,
         };
@@ -374,7 +375,7 @@ impl State {
         }
     }
 
-    /// Stores an object, and has the cluster's controllers see to it.
+    /// Stores an object, and notifies watches and controllers.
     pub(crate) fn commit(&mut self, kind: &Kind, mut object: Value) -> Stored {
         object["apiVersion"] = json!(kind.api_version(&kind.storage));
         if kind.group == events::GROUP {
@@ -391,7 +392,7 @@ impl State {
         stored
     }
 
-    /// Removes an object, and has the cluster's controllers see to what it owned.
+    /// Removes an object, and notifies watches and controllers.
     pub(crate) fn discard(&mut self, kind: &Kind, key: &str) -> Option<Stored> {
         let resource = kind.table();
         let old = self.store.remove(&resource, key)?;
@@ -401,7 +402,7 @@ impl State {
     }
 }
 
-/// About as many bytes as the server stores.
+/// Estimates the stored size of a value, in bytes.
 fn size(value: &Value) -> usize {
     match value {
         Value::String(text) => text.len() + 3,
@@ -429,7 +430,7 @@ fn readable(at: &At<'_>, decoded: Decoded) -> Result<Value, Refusal> {
     }
 }
 
-/// Takes fields out of the metadata of an object.
+/// Removes fields from an object's metadata.
 pub(crate) fn forget(object: &mut Value, fields: &[&str]) {
     if let Some(metadata) = object["metadata"].as_object_mut() {
         fields

@@ -1,7 +1,7 @@
-//! The objects of a server, and what has happened to them: what etcd is for a real one.
+//! Stores objects and their change history, like etcd.
 //!
-//! An object is kept under the name of its kind (`deployments.apps`) and its key (`namespace/name`, or the name alone),
-//! in the order in which a server lists them.
+//! Objects are stored by resource (`deployments.apps`) and key (`namespace/name`, or only the name). Keys sort in the
+//! order in which an API server lists objects.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -11,21 +11,20 @@ use windlass_cluster::signal::{Signal, Waiter};
 
 use crate::kinds::{Kind, Lookup, text};
 
-/// An object as it was stored.
 pub(crate) type Stored = Arc<Value>;
 
-/// Events of one kind that are kept at most.
+/// The maximum number of changes kept per resource.
 const MOST_EVENTS: usize = 4096;
 
-/// Where an object is.
+/// The location of an object in the store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
-    /// `deployments.apps`.
+    /// The group-qualified resource name, such as `deployments.apps`.
     pub(crate) resource: String,
     pub(crate) key: String,
 }
 
-/// A change of one object.
+/// One change of an object. `old` is `None` for a creation, and `new` is `None` for a deletion.
 #[derive(Debug)]
 pub(crate) struct Event {
     pub(crate) revision: u64,
@@ -37,23 +36,23 @@ pub(crate) struct Event {
 struct Table {
     objects: BTreeMap<String, Stored>,
     log: VecDeque<Arc<Event>>,
-    /// Events up to here are not kept.
+    /// Changes up to this revision have been dropped from `log`.
     compacted: u64,
 }
 
-/// See the module. A clone is a backup.
+/// All objects of a server. A clone serves as a backup.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Store {
     revision: u64,
-    /// Events up to here are not kept, of any kind.
+    /// Changes up to this revision have been dropped for all resources.
     compacted: u64,
     tables: BTreeMap<String, Table>,
-    /// By the UID of the owner, what names it as such.
+    /// Maps an owner's UID to its dependents.
     owned: BTreeMap<String, BTreeSet<Place>>,
     uids: BTreeMap<String, Place>,
 }
 
-/// Tells watches that something has happened to a kind. Not part of the state: watches outlive a restore.
+/// Wakes the watches of a resource when it changes. This is separate from [`Store`], which a restore replaces.
 #[derive(Debug, Default)]
 pub(crate) struct Signals {
     by_resource: BTreeMap<String, Signal>,
@@ -83,7 +82,6 @@ pub(crate) fn key(namespace: &str, name: &str) -> String {
     }
 }
 
-/// The key of an object.
 pub(crate) fn key_of(object: &Value) -> String {
     key(
         text(object, "/metadata/namespace"),
@@ -91,7 +89,7 @@ pub(crate) fn key_of(object: &Value) -> String {
     )
 }
 
-/// UIDs of the owners of an object.
+/// Returns the UIDs in an object's owner references.
 pub(crate) fn owners(object: &Value) -> impl Iterator<Item = &str> {
     let owners = object
         .field("/metadata/ownerReferences")
@@ -115,7 +113,7 @@ impl Store {
         self.tables.get(resource)?.objects.get(key)
     }
 
-    /// Objects of a kind in the order of their keys, of one namespace if it is not empty.
+    /// Lists a resource's objects in key order. An empty `namespace` means all namespaces.
     pub(crate) fn list(
         &self,
         resource: &str,
@@ -134,7 +132,6 @@ impl Store {
         objects.take_while(move |(key, _)| key.starts_with(&from))
     }
 
-    /// Every object of the server.
     pub(crate) fn everything(&self) -> impl Iterator<Item = (Place, &Stored)> {
         self.tables.iter().flat_map(|(resource, table)| {
             table.objects.iter().map(move |(key, object)| {
@@ -147,7 +144,7 @@ impl Store {
         })
     }
 
-    /// Objects of a kind as they were at a revision; none when that is not known any more.
+    /// Returns a resource's objects as they were at a revision, or `None` if that revision has been compacted.
     pub(crate) fn list_at(
         &self,
         resource: &str,
@@ -179,7 +176,7 @@ impl Store {
         Some(objects)
     }
 
-    /// What has happened to a kind since a revision; none when that is not known any more.
+    /// Returns a resource's changes after a revision, or `None` if that revision has been compacted.
     pub(crate) fn since(&self, resource: &str, revision: u64) -> Option<Vec<Arc<Event>>> {
         if revision < self.compacted(resource) {
             return None;
@@ -193,13 +190,13 @@ impl Store {
         Some(table.log.range(from..).cloned().collect())
     }
 
-    /// The oldest revision of a kind that a watch can go on from.
+    /// Returns the oldest revision from which a watch of this resource can resume.
     pub(crate) fn compacted(&self, resource: &str) -> u64 {
         let table = self.tables.get(resource);
         table.map_or(0, |table| table.compacted).max(self.compacted)
     }
 
-    /// Stores an object; gives it as it is then.
+    /// Stores an object, and returns it with its new resourceVersion.
     pub(crate) fn put(&mut self, resource: &str, mut object: Value) -> Stored {
         self.revision += 1;
         object["metadata"]["resourceVersion"] = json!(self.revision.to_string());
@@ -212,7 +209,7 @@ impl Store {
         object
     }
 
-    /// Removes an object; gives it as it was.
+    /// Removes an object, and returns its last state.
     pub(crate) fn remove(&mut self, resource: &str, key: &str) -> Option<Stored> {
         let old = self.tables.get_mut(resource)?.objects.remove(key)?;
         self.revision += 1;
@@ -269,12 +266,12 @@ impl Store {
         }
     }
 
-    /// What names an object as its owner.
+    /// Returns the objects that have an owner reference to this UID.
     pub(crate) fn owned_by(&self, uid: &str) -> Vec<Place> {
         self.owned.get(uid).into_iter().flatten().cloned().collect()
     }
 
-    /// Where the object of a UID is.
+    /// Finds an object by its UID.
     pub(crate) fn place_of(&self, uid: &str) -> Option<&Place> {
         self.uids.get(uid)
     }
@@ -283,7 +280,7 @@ impl Store {
         self.uids.contains_key(uid)
     }
 
-    /// Forgets what has happened so far, as etcd does now and then.
+    /// Drops the change history, like an etcd compaction.
     pub(crate) fn compact(&mut self) {
         self.compacted = self.revision;
         self.tables.values_mut().for_each(|table| table.log.clear());
@@ -320,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn owners_are_known_by_their_uid() {
+    fn owner_index_tracks_added_and_removed_dependents() {
         let mut store = Store::default();
         let mut owned = object("b", 1);
         owned["metadata"]["ownerReferences"] = json!([{ "uid": "a" }]);

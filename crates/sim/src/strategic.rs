@@ -1,4 +1,4 @@
-//! Strategic merge patches: as merge patches, but items of lists are merged where the kind says by which key.
+//! Strategic merge patches. They work like JSON merge patches, but merge the items of lists that have a merge key.
 
 use serde_json::{Map as Object, Value};
 use windlass_api::collections::CollectMap;
@@ -36,7 +36,7 @@ pub(crate) fn merge(type_: &Type, value: &mut Value, patch: &Value) {
                 list.retain(|item| !gone.contains(item));
             }
         } else if key.starts_with('$') {
-            // $setElementOrder only orders what is there.
+            // Ignore other directives. `$setElementOrder` would only reorder items.
         } else if patch.is_null() {
             object.remove(key);
         } else {
@@ -93,7 +93,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn lists_merge_by_their_key() {
+    fn strategic_patch_merges_list_items_by_key() {
         let pods = crate::builtin::kinds()
             .iter()
             .find(|kind| kind.is("", "pods"))

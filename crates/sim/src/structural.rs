@@ -1,5 +1,4 @@
-//! Objects of custom kinds by their schema: fields that it does not know go, defaults come, and what does not fit is
-//! named.
+//! Prunes, defaults and validates custom resources according to their CRD's schema.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::refusal::Cause;
 
-/// What every object has, whatever its schema says.
+/// Fields that every object may have, even if its schema omits them.
 const META: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 fn is(schema: &Value, key: &str) -> bool {
@@ -24,7 +23,7 @@ fn join(path: &str, key: &str) -> String {
     }
 }
 
-/// Removes what the schema does not know, and notes its path.
+/// Removes fields that are not in the schema, and adds their paths to `unknown`.
 pub(crate) fn prune(
     schema: &Value,
     value: &mut Value,
@@ -69,7 +68,7 @@ pub(crate) fn prune(
     }
 }
 
-/// Fills in defaults, and drops nulls where the schema allows none.
+/// Applies the schema's defaults, and drops nulls from fields that are not nullable.
 pub(crate) fn default(schema: &Value, value: &mut Value) {
     match value {
         Value::Object(map) => {
@@ -109,7 +108,7 @@ pub(crate) fn default(schema: &Value, value: &mut Value) {
     }
 }
 
-/// What does not fit the schema. What was so before may stay.
+/// Adds schema violations to `causes`. Values that are unchanged from `old` are not validated (ratcheting).
 pub(crate) fn validate(
     schema: &Value,
     value: &Value,
@@ -311,12 +310,12 @@ fn check_list(
 }
 
 thread_local! {
-    /// Patterns are few. Each thread has its own, so that a simulation runs the same way whatever others do: a Regex makes
-    /// hash maps when several threads use it, and those of a thread are ordered by how many it has made before.
+    /// Caches compiled patterns. The cache is per thread to keep simulations deterministic: a Regex creates hash maps
+    /// when several threads use it, and a hash map's order depends on how many maps its thread has created.
     static PATTERNS: RefCell<BTreeMap<String, Option<Regex>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Whether a text matches a pattern; one that can't be read matches all.
+/// Whether `text` matches a pattern. An invalid pattern matches everything.
 fn matches(pattern: &str, text: &str) -> bool {
     PATTERNS.with_borrow_mut(|known| {
         if !known.contains_key(pattern) {

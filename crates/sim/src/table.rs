@@ -1,4 +1,4 @@
-//! What `kubectl get` prints: columns and cells, as the server makes them.
+//! Builds the Table responses that `kubectl get` prints.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::kinds::text;
 use crate::state::At;
 use crate::store::Stored;
 
-/// A column: its heading, its type, whether it is only shown by `-o wide`, and what is in it.
+/// A table column. kubectl shows columns with a priority above 0 only with `-o wide`.
 struct Column {
     name: String,
     type_: String,
@@ -37,7 +37,7 @@ fn column(name: &str, type_: &str, priority: i64, cell: fn(&Value) -> Value) -> 
     }
 }
 
-/// A list, or one object, as a table.
+/// Builds a Table with one row per object. `with_head` includes the column definitions.
 pub(crate) fn table(at: &At<'_>, objects: &[Stored], metadata: &Value, with_head: bool) -> Value {
     let columns = columns(at);
     let rows: Vec<Value> = objects.iter().map(|object| row(&columns, object)).collect();
@@ -80,7 +80,7 @@ fn columns(at: &At<'_>) -> Vec<Column> {
     std::iter::once(name).chain(given).collect()
 }
 
-/// `[-1:]` is the last item of a list.
+/// Returns the first match of a JSONPath. Also supports `[-1:]`, which selects the last item of a list.
 fn first_match<'a>(path: &str, object: &'a Value) -> Option<&'a Value> {
     match path.split_once("[-1:]") {
         Some((list, rest)) => first_match(rest, first_match(list, object)?.as_array()?.last()?),
@@ -109,7 +109,7 @@ fn age(object: &Value) -> Value {
     json!(since(text(object, "/metadata/creationTimestamp")))
 }
 
-/// How long ago a time was.
+/// Formats the time elapsed since an RFC 3339 timestamp.
 fn since(time: &str) -> String {
     match time.parse() {
         Ok(time) => between(time, clock::now()),
@@ -117,7 +117,7 @@ fn since(time: &str) -> String {
     }
 }
 
-/// The time from one moment to another, as kubectl shows it.
+/// Formats the duration between two times like kubectl, for example `3m20s`.
 fn between(from: Timestamp, to: Timestamp) -> String {
     let seconds = to.duration_since(from).as_secs().max(0);
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86400);
@@ -215,7 +215,7 @@ fn count(object: &Value, fields: &[&str]) -> Value {
     json!(sizes.sum::<usize>())
 }
 
-/// The columns after the name.
+/// Returns the columns of a built-in kind, except for Name.
 fn builtin(group: &str, plural: &str) -> Vec<Column> {
     let age = || column("Age", "string", 0, age);
     match (group, plural) {

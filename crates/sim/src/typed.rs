@@ -1,4 +1,4 @@
-//! Values compared, merged and pruned by their types: the arithmetic of server-side apply.
+//! Compares, merges and prunes values according to their types, for server-side apply.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use crate::fields::{self, Fields};
 use crate::shape::Shape;
 use crate::types::{List, Map, Scalar, Type};
 
-/// What differs between two values.
+/// The fields that differ between two values.
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
     pub(crate) added: Fields,
@@ -23,7 +23,7 @@ impl Comparison {
         self.removed.put(element.to_owned(), below.removed);
     }
 
-    /// What is there now and was not, or was another value.
+    /// Returns the added and modified fields.
     pub(crate) fn set(&self) -> Fields {
         let mut all = self.added.clone();
         all.unite(&self.modified);
@@ -31,14 +31,14 @@ impl Comparison {
     }
 }
 
-/// The difference between two values of a type; none: absent.
+/// Compares two values of a type. `None` means that the field is absent.
 pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) -> Comparison {
     let mut found = Comparison::default();
     if old == new {
         return found;
     }
     let null = Value::Null;
-    // Null, and absent, take the form of the other one.
+    // If one side is null or absent, use the other's shape.
     let model = [new, old]
         .into_iter()
         .flatten()
@@ -117,7 +117,7 @@ fn compare_lists(list: &List, old: Option<&Value>, new: Option<&Value>, found: &
                 let [before, after] = [before, after].map(|side| side.first().copied());
                 compare(&list.items, before, after)
             }
-            // What is there twice is one thing.
+            // Items with duplicate keys are compared as a single value.
             _ if before == after => Comparison::default(),
             ([_, _, ..], [_, _, ..]) => Comparison {
                 modified: Fields::itself(),
@@ -151,7 +151,7 @@ fn by_element<'a>(list: &List, value: Option<&'a Value>) -> BTreeMap<String, Vec
     items
 }
 
-/// The fields that somebody sets who applies a value.
+/// Returns the fields that a manager owns after applying `value`.
 pub(crate) fn fields_of(type_: &Type, value: &Value) -> Fields {
     let mut fields = Fields::default();
     match type_.shape(value) {
@@ -178,7 +178,7 @@ pub(crate) fn fields_of(type_: &Type, value: &Value) -> Fields {
     fields
 }
 
-/// A live value with what somebody applies; none: absent.
+/// Merges an applied value into a live one. `None` means that the field is absent.
 pub(crate) fn merge(type_: &Type, live: Option<&Value>, applied: Option<&Value>) -> Option<Value> {
     let (Some(before), Some(after)) = (live, applied) else {
         return applied.or(live).cloned();
@@ -206,8 +206,8 @@ pub(crate) fn merge(type_: &Type, live: Option<&Value>, applied: Option<&Value>)
     }
 }
 
-/// Items in the order in which they are applied. Those that only the live list has keep their place before the next
-/// one that both have.
+/// Merges lists in the order of the applied items. An item that is only in the live list stays before the next item
+/// that is in both.
 fn merge_lists(list: &List, live: &[Value], applied: &[Value]) -> Vec<Value> {
     let names = |items: &[Value]| -> Vec<Option<String>> {
         items.iter().map(|item| list.element(item)).collect()
@@ -244,7 +244,7 @@ fn merge_lists(list: &List, live: &[Value], applied: &[Value]) -> Vec<Value> {
     merged
 }
 
-/// A value without the things of a set; none when nothing is left of a list or a map.
+/// Removes the fields in `gone` from a value. Returns `None` if a list or map becomes empty.
 pub(crate) fn remove(type_: &Type, value: &Value, gone: &Fields) -> Option<Value> {
     match type_.shape(value) {
         Shape::Map(map) => {
@@ -279,7 +279,7 @@ pub(crate) fn remove(type_: &Type, value: &Value, gone: &Fields) -> Option<Value
     }
 }
 
-/// The set with each named field that it has something below of.
+/// Adds the parents of the set's fields to the set, if the schema declares these parents as named fields.
 pub(crate) fn with_named(type_: &Type, fields: &Fields) -> Fields {
     let mut all = fields.clone();
     for (element, below) in &mut all.below {
@@ -305,8 +305,7 @@ fn below_of<'a>(type_: &'a Type, element: &str) -> Option<&'a Type> {
     }
 }
 
-/// What an apply of a value is refused for: fields that the type does not have, values that it does not take, and items
-/// of a list that have the same keys.
+/// Returns why an applied value is invalid: an unknown field, a value of the wrong type, or duplicate list keys.
 pub(crate) fn refused(type_: &Type, value: &Value, path: &str) -> Option<String> {
     if value.is_null() {
         return None;

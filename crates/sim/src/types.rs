@@ -1,25 +1,23 @@
-//! What the fields of a kind look like: which ones there are, and how lists and maps merge.
+//! Schemas of built-in and custom kinds: their fields, and how their lists and maps merge.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
 
-/// The type of a value.
 #[derive(Clone, Debug)]
 pub(crate) enum Type {
     Scalar(Scalar),
     List(Arc<List>),
     Map(Arc<Map>),
-    /// Anything. Maps merge by field, a list is one value.
+    /// Any value. Maps merge by field, and lists are atomic.
     Any,
-    /// Anything, as one value.
+    /// Any value. It is atomic in merges.
     Whole,
-    /// A built-in type, by its place in the table.
+    /// A built-in type, by its index in [`crate::builtin::types`].
     Named(usize),
 }
 
-/// What a value without parts may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scalar {
     Text,
@@ -29,51 +27,49 @@ pub(crate) enum Scalar {
     Number,
     Bool,
     Quantity,
-    /// An integer or a text.
+    /// An integer or a string (IntOrString).
     Either,
 }
 
-/// A list.
 #[derive(Clone, Debug)]
 pub(crate) struct List {
     pub(crate) items: Type,
     pub(crate) by: By,
-    /// The key by which a strategic merge patch merges items; empty: by value.
+    /// The merge key for strategic merge patches. If it is empty, items merge by value. `None` replaces the list.
     pub(crate) patch: Option<String>,
 }
 
-/// What tells the items of a list apart.
+/// How server-side apply identifies the items of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum By {
-    /// Nothing: the list is one value.
+    /// Items have no identity, so the list is atomic.
     Nothing,
     Value,
     Keys(Vec<String>),
 }
 
-/// An object, or a map.
+/// An object with named fields, or a map with arbitrary keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Map {
     pub(crate) fields: BTreeMap<String, Field>,
-    /// The type of fields that are not named; none: there are no others.
+    /// The type of all keys that are not in `fields`. `None` if such keys are not allowed.
     pub(crate) others: Option<Type>,
-    /// Whether it is one value.
+    /// Whether the map is atomic in merges.
     pub(crate) whole: bool,
 }
 
-/// A named field.
 #[derive(Clone, Debug)]
 pub(crate) struct Field {
     pub(crate) of: Type,
     pub(crate) whole: bool,
     pub(crate) required: bool,
     pub(crate) default: Option<Value>,
-    /// Its number in protocol buffers; 0 where there are none.
+    /// The protobuf field number. 0 for fields of custom resources.
     pub(crate) number: u64,
 }
 
 impl Map {
-    /// The type of a field; none when there is no such field.
+    /// Returns the type of a field, or `None` if the field is not allowed.
     pub(crate) fn type_of(&self, name: &str) -> Option<&Type> {
         match self.fields.get(name) {
             Some(field) if field.whole => Some(&Type::Whole),

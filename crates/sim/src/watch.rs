@@ -1,4 +1,4 @@
-//! Watches: what happens to a kind, one line for each change.
+//! Handles watch requests, which stream one line per change.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,9 +18,9 @@ use crate::shared::Shared;
 use crate::state::{At, State};
 use crate::store::{Event, Stored};
 
-/// How often a client gets a bookmark when nothing happens.
+/// The interval between bookmarks on an idle watch.
 const BOOKMARK: Duration = Duration::from_secs(60);
-/// How long a watch lasts when nobody says otherwise.
+/// The default timeout of a watch, in seconds.
 const LONGEST: u64 = 1800;
 
 struct Watch {
@@ -30,20 +30,20 @@ struct Watch {
     namespace: String,
     selector: Selector,
     form: Form,
-    /// Up to where the client knows.
+    /// The revision up to which changes have been sent.
     revision: u64,
-    /// Of the server: it changes when that is restored.
+    /// The server's epoch when the watch started. The watch ends if it changes.
     epoch: u64,
     signal: Waiter,
     ends: Instant,
-    /// When the next bookmark is due; none: the client wants none.
+    /// When the next bookmark is due. `None` if the client did not ask for bookmarks.
     bookmark: Option<Instant>,
-    /// What is to be sent first.
+    /// The initial events or the error to send before any changes.
     first: Option<String>,
     over: bool,
 }
 
-/// The lines of a watch. The lock is held by the caller.
+/// Starts a watch, and returns its stream of lines. `state` is the locked state of `server`.
 pub(crate) fn watch(
     server: &Arc<Shared>,
     state: &mut State,
@@ -129,7 +129,7 @@ impl Watch {
         line("BOOKMARK", &object.to_string())
     }
 
-    /// The next lines; none when the watch is over.
+    /// Waits for the next lines. Returns `None` when the watch ends.
     async fn next(&mut self) -> Option<String> {
         loop {
             if let Some(first) = self.first.take().filter(|first| !first.is_empty()) {
@@ -158,7 +158,7 @@ impl Watch {
         }
     }
 
-    /// What has happened since; the outer none: the connection ends.
+    /// Returns the lines for new changes, or `Some(None)` if there are none. Returns `None` if the watch must end.
     fn news(&mut self) -> Option<Option<String>> {
         self.signal.mark_seen();
         let server = Arc::clone(&self.server);
@@ -173,7 +173,7 @@ impl Watch {
         Some((!lines.is_empty()).then_some(lines))
     }
 
-    /// An event as the client sees it, for whom there is nothing but what it selects.
+    /// Formats a change for this watch. An object that starts or stops matching the selector is ADDED or DELETED.
     fn told(&self, event: &Event) -> Option<String> {
         let fits = |object: &Stored| {
             let namespace = crate::kinds::text(object, "/metadata/namespace");

@@ -1,4 +1,5 @@
-//! Workloads whose pods come up after a while, or never. Only a workload that can't run has a Pod ([`crate::pods`]).
+//! Simulates the status of workloads, which become ready after a delay or never. Only a workload that can't run gets a
+//! Pod ([`crate::pods`]).
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
@@ -16,7 +17,7 @@ pub(crate) fn is_workload(kind: &Kind) -> bool {
 }
 
 impl State {
-    /// Has every workload looked at: they behave in another way than before.
+    /// Schedules a status update for every workload, after the workload settings have changed.
     pub(crate) fn see_to_workloads(&mut self) {
         let places = self.store.everything().map(|(place, _)| place);
         let is_one = |place: &Place| {
@@ -31,7 +32,7 @@ impl State {
         }
     }
 
-    /// Why the pods of a template don't come up here. They need a node that they fit on, and their images.
+    /// Returns why a Pod can't run: it fits on no node, or an image is missing. A cluster without nodes fits every Pod.
     fn obstacle(&self, pod: &Value) -> Option<Obstacle> {
         let containers = pod["containers"].as_array().map_or(&[][..], Vec::as_slice);
         let is_missing = |container: &Value| {
@@ -67,7 +68,7 @@ impl State {
             .then_some(Obstacle::MissingImage)
     }
 
-    /// Creates the claims of a StatefulSet's pods. They have no owner, so they outlive the StatefulSet.
+    /// Creates a StatefulSet's PersistentVolumeClaims. They have no owner, so they outlive the StatefulSet.
     fn create_claims(&mut self, set: &Value) {
         let (namespace, name) = (
             text(set, "/metadata/namespace"),
@@ -96,7 +97,7 @@ impl State {
         }
     }
 
-    /// Brings the status of a workload up to what its pods are like now.
+    /// Updates a workload's status, and schedules another update for when its Pods become ready.
     pub(crate) fn see_to_workload(&mut self, place: &Place) {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
             return;
@@ -111,7 +112,7 @@ impl State {
             .as_i64()
             .unwrap_or_default();
         let is_new = match text(&object, "/kind") {
-            // A Job has no observed generation.
+            // A Job has no `observedGeneration`.
             "Job" => object["status"]["startTime"].is_null(),
             _ => object["status"]["observedGeneration"].as_i64() != Some(generation),
         };
@@ -139,7 +140,7 @@ impl State {
     }
 }
 
-/// What a workload says whose new pods are ready or not. Those from before stay until the new ones are.
+/// Builds a workload's status. Until the new Pods are ready, it keeps the previous counts of ready Pods.
 fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
     let observed = object["metadata"]["generation"].clone();
     let wanted = match text(object, "/kind") {
@@ -203,7 +204,7 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
         }
     };
     status["observedGeneration"] = observed;
-    // The server does not store zeros here.
+    // A real API server omits optional counts that are zero.
     if let Some(map) = status.as_object_mut() {
         let required = [
             "replicas",
@@ -235,7 +236,7 @@ fn available_condition(is_available: bool) -> Value {
     }
 }
 
-/// A name for the pods of a template.
+/// Returns a revision name: the workload's name and a hash of its Pod template.
 fn revision(object: &Value) -> String {
     let template = object["spec"]["template"].to_string();
     let sum = template.bytes().fold(0u32, |sum, byte| {

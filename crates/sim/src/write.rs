@@ -1,4 +1,4 @@
-//! Creates and updates.
+//! Handles create and update requests.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::state::{At, How, State, Written, forget, uid};
 use crate::store::{Stored, key};
 use crate::structural;
 
-/// What only the server sets.
+/// Metadata fields that only the server sets. Their values in a create request are ignored.
 const SERVER_SET: [&str; 5] = [
     "selfLink",
     "deletionTimestamp",
@@ -25,7 +25,7 @@ const SERVER_SET: [&str; 5] = [
     "generation",
 ];
 
-/// What is wrong in such a way that rules can't be asked.
+/// Schema violations after which the CEL rules are not evaluated.
 const BLOCKING: [&str; 5] = [
     "FieldValueNotSupported",
     "FieldValueRequired",
@@ -35,7 +35,6 @@ const BLOCKING: [&str; 5] = [
 ];
 
 impl State {
-    /// Creates an object.
     pub(crate) fn create(
         &mut self,
         at: &At<'_>,
@@ -69,7 +68,7 @@ impl State {
         Ok(Written { object, warnings })
     }
 
-    /// Stores a new object, unless it is a dry run.
+    /// Validates a new object, and stores it unless the request is a dry run.
     pub(crate) fn insert(
         &mut self,
         at: &At<'_>,
@@ -85,7 +84,7 @@ impl State {
         Ok(Self::shown(at, &object))
     }
 
-    /// A new object with its identity and with what is allotted to it.
+    /// Sets a new object's UID and other generated fields, then runs validation and admission.
     fn completed(&self, at: &At<'_>, mut object: Value, how: &How<'_>) -> Result<Value, Refusal> {
         let name = text(&object, "/metadata/name").to_owned();
         let key = key(at.namespace, &name);
@@ -122,7 +121,7 @@ impl State {
         Ok(object)
     }
 
-    /// Whether a kind and a namespace take new objects.
+    /// Rejects a create if the CRD is terminating, or if the namespace is missing or terminating.
     pub(crate) fn admit(&self, kind: &Kind, namespace: &str, name: &str) -> Result<(), Refusal> {
         let definition = self.store.at(DEFINITIONS, &kind.resource());
         if definition.is_some_and(|found| found.field("/metadata/deletionTimestamp").is_some()) {
@@ -149,7 +148,7 @@ impl State {
         Ok(())
     }
 
-    /// What is wrong with an object.
+    /// Returns an object's validation errors.
     fn causes(at: &At<'_>, object: &Value, old: Option<&Value>) -> Vec<Cause> {
         let mut causes = checks::metadata(at.kind, object);
         let Some(custom) = &at.version.custom else {
@@ -167,7 +166,7 @@ impl State {
         causes
     }
 
-    /// Replaces an object, or the part of it that a subresource is.
+    /// Handles a PUT of an object or a subresource.
     pub(crate) fn replace(
         &mut self,
         at: &At<'_>,
@@ -187,7 +186,7 @@ impl State {
         Ok(Written { object, warnings })
     }
 
-    /// Whether what was sent is about the object as it is.
+    /// Returns a conflict if the body has a UID or resourceVersion that differs from the stored object's.
     pub(crate) fn is_current(at: &At<'_>, body: &Value, old: &Value) -> Result<(), Refusal> {
         let given = |field: &str| {
             let path = format!("/metadata/{field}");
@@ -206,7 +205,7 @@ impl State {
         }
     }
 
-    /// Puts a normalised object in place of the old one. `tracks`: managedFields follow from the difference.
+    /// Replaces `old` with a normalised object. If `tracks` is true, updates managedFields from the difference.
     pub(crate) fn update(
         &mut self,
         at: &At<'_>,
@@ -239,7 +238,7 @@ impl State {
         }
         let mut causes = Self::causes(at, &object, Some(&shown));
         if let Some(cause) = new_finalizers(&shown, &object) {
-            // The server finds it twice.
+            // A real API server reports this cause twice.
             causes.extend([cause.clone(), cause]);
         }
         refuse(at, at.name, &causes)?;
@@ -274,7 +273,7 @@ fn refuse(at: &At<'_>, name: &str, causes: &[Cause]) -> Result<(), Refusal> {
     }
 }
 
-/// Gives an object a name if the server is to make one up.
+/// Generates a name from `generateName` if the object has no name.
 fn name(kind: &Kind, object: &mut Value) -> Result<(), Refusal> {
     const LETTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
     if !text(object, "/metadata/name").is_empty() {
@@ -296,7 +295,7 @@ fn name(kind: &Kind, object: &mut Value) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A status is written by itself, where a kind has one of that kind.
+/// Resets the status of a new object, for kinds whose status is written through the subresource.
 pub(crate) fn without_status(at: &At<'_>, object: &mut Value) {
     let empty = at.empty();
     match (object.as_object_mut(), empty.get("status")) {
@@ -306,7 +305,7 @@ pub(crate) fn without_status(at: &At<'_>, object: &mut Value) {
     }
 }
 
-/// Keeps of the old object what a request may not change.
+/// Restores from `old` the fields that this request may not change.
 fn combine(at: &At<'_>, old: &Value, object: &mut Value) {
     match at.subresource {
         "status" => {
@@ -360,14 +359,14 @@ fn combine(at: &At<'_>, old: &Value, object: &mut Value) {
     }
 }
 
-/// Whether what a generation counts is the same.
+/// Whether the update leaves unchanged all fields that would increase the generation.
 fn is_same_spec(at: &At<'_>, old: &Value, new: &Value) -> bool {
     let has_status = at.version.custom.is_none() || at.version.has_status();
     let beside = ["metadata", "apiVersion", "status"];
     is_same_but(old, new, &beside[..if has_status { 3 } else { 2 }])
 }
 
-/// Whether two objects are the same but for some fields.
+/// Whether two objects are equal, ignoring the top-level fields in `beside`.
 fn is_same_but(old: &Value, new: &Value, beside: &[&str]) -> bool {
     let (Some(old), Some(new)) = (old.as_object(), new.as_object()) else {
         return old == new;
@@ -384,7 +383,7 @@ fn finalizers(object: &Value) -> impl Iterator<Item = &Value> {
         .flatten()
 }
 
-/// An object that goes takes no new finalizers.
+/// Rejects finalizers that are added to a terminating object.
 fn new_finalizers(old: &Value, object: &Value) -> Option<Cause> {
     old.field("/metadata/deletionTimestamp")?;
     let new: Vec<String> = finalizers(object)
@@ -398,7 +397,7 @@ fn new_finalizers(old: &Value, object: &Value) -> Option<Cause> {
     (!new.is_empty()).then(|| Cause::forbidden("metadata.finalizers", &why))
 }
 
-/// Whether nothing holds up the deletion of an object any more.
+/// Whether an object is terminating and has no finalizers or grace period left.
 pub(crate) fn is_finished(object: &Value) -> bool {
     let waits = object["spec"]["finalizers"]
         .as_array()
@@ -413,7 +412,7 @@ pub(crate) fn is_finished(object: &Value) -> bool {
         && !(is_namespace && waits)
 }
 
-/// Whether two objects differ at most in when somebody managed fields last.
+/// Whether two objects are equal, ignoring the timestamps in managedFields.
 fn is_same(old: &Value, object: &Value) -> bool {
     let managed = |object: &Value| {
         let mut entries = object["metadata"]["managedFields"].clone();

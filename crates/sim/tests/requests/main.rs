@@ -1,5 +1,5 @@
-//! A simulated server answers as a real one does. The answers of a real one are in `answers.json`; the suite `simulator`
-//! of the real control planes checks that they still are its answers, and records them.
+//! Compares a simulated server's responses with those of a real API server, recorded in `answers.json`. The `simulator`
+//! suite records that file, and checks that it is up to date.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use windlass_sim::Server;
 
 #[tokio::test]
-async fn a_simulated_server_answers_as_a_real_one() {
+async fn simulated_responses_match_those_recorded_from_a_real_server() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/requests");
     let steps = run::steps(&std::fs::read_to_string(folder.join("requests.txt")).unwrap());
     let recorded = std::fs::read_to_string(folder.join("answers.json")).unwrap();

@@ -1,4 +1,4 @@
-//! Runs the steps of `requests.txt` on a server, and gives its answers in a form that does not depend on the moment.
+//! Sends the requests in `requests.txt` to a server, and normalizes the responses so that runs can be compared.
 
 use std::time::Duration;
 
@@ -15,13 +15,13 @@ const METADATA: [&str; 2] = [
     "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1",
 ];
 
-/// A step: its first line, and a body if it has one.
+/// One step of `requests.txt`: the request line, and an optional body.
 pub struct Step {
     pub line: String,
     pub body: String,
 }
 
-/// The steps of a text.
+/// Parses steps that are separated by blank lines. Lines that start with `#` are comments.
 pub fn steps(text: &str) -> Vec<Step> {
     let blocks = text
         .split("\n\n")
@@ -36,7 +36,7 @@ pub fn steps(text: &str) -> Vec<Step> {
     steps.filter(|step| !step.line.is_empty()).collect()
 }
 
-/// What $rv, $uid and $next stand for.
+/// The current values of the placeholders `$rv`, `$uid` and `$next`.
 #[derive(Default)]
 struct Last {
     version: String,
@@ -44,7 +44,7 @@ struct Last {
     next: String,
 }
 
-/// The answers of a server, in the order of the steps.
+/// Runs the steps, and returns the normalized responses in order. WAIT and GONE steps have no response.
 pub async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
     let mut last = Last::default();
     let mut answers = Vec::new();
@@ -80,7 +80,7 @@ pub async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
             .pointer("/metadata/resourceVersion")
             .and_then(Value::as_str)
         {
-            // Of what a watch is to show, the first version counts.
+            // Only POST and GET set `$rv`, so that a watch from `$rv` sees the updates that follow them.
             if step.line.starts_with("POST") || step.line.starts_with("GET") {
                 version.clone_into(&mut last.version);
             }
@@ -92,7 +92,7 @@ pub async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
             next.clone_into(&mut last.next);
         }
         let mut answer = answer;
-        // Controllers write it, at a moment of their own.
+        // Controllers write a Deployment's status and annotations at unpredictable times.
         if answer["kind"] == "Deployment" {
             answer["status"] = Value::Null;
             drop(
@@ -102,7 +102,7 @@ pub async fn run(client: &Client, steps: &[Step]) -> Vec<Value> {
                     .remove("annotations"),
             );
         }
-        // It is not stored.
+        // These kinds are not stored, so their metadata does not matter.
         if matches!(
             answer["kind"].as_str(),
             Some("TokenRequest" | "SelfSubjectAccessReview")
@@ -194,7 +194,7 @@ async fn watched(client: &Client, path: &str, count: usize) -> Value {
     Value::Array(events)
 }
 
-/// An answer without what depends on the moment.
+/// Masks the values that differ between runs, such as UIDs and timestamps.
 fn normal(key: &str, value: Value) -> Value {
     const OF_THE_MOMENT: [&str; 13] = [
         "token",
@@ -243,7 +243,7 @@ fn normal(key: &str, value: Value) -> Value {
         }
         Value::String(text) => {
             let mut text = text.as_str();
-            // What follows is about Go.
+            // Cut messages at these phrases, because the rest contains details of the Go implementation.
             for words in [
                 "decoding patch: ",
                 " key is not valid: ",
@@ -267,7 +267,7 @@ fn normal(key: &str, value: Value) -> Value {
     }
 }
 
-/// A word of a message: UIDs, versions and ages differ.
+/// Masks a word of a message if it is a UID, a resourceVersion, an age or a timestamp.
 fn word(word: &str) -> String {
     let bare = word.trim_matches(|c: char| !c.is_ascii_alphanumeric());
     let is_uid = bare.len() == 36 && bare.chars().all(|c| c == '-' || c.is_ascii_hexdigit());
