@@ -2,7 +2,7 @@
 //!
 //! | object | available |
 //! |---|---|
-//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are available and none is due for an update |
+//! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are available and need no update |
 //! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
 //! | a tracked custom resource ([`health::is_tracked`]) that is Current | yes; marked if it is scaled to zero |
 //! | a tracked custom resource that is InProgress or being deleted | not yet |

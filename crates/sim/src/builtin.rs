@@ -4,7 +4,7 @@
 //!
 //! | syntax | meaning |
 //! |---|---|
-//! | `kind GROUP/VERSION PLURAL SINGULAR KIND SCOPE VERBS …` | a kind; verbs are initials, and `x` is deletecollection |
+//! | `kind GROUP/VERSION PLURAL SINGULAR KIND SCOPE VERBS …` | a kind; one letter per verb (`x`: deletecollection) |
 //! | `type=T` `short=…` `in=…` | the kind's type, short names and categories |
 //! | `/NAME:KIND[@GROUP/VERSION]:VERBS` | a subresource |
 //! | `type T [whole]` | a type; `whole` means that it is atomic in merges |
