@@ -32,17 +32,16 @@ use windlass_plan::binding_status::refused::UNCHANGED;
 use windlass_plan::binding_status::report::{Report, desired_digest, ignored};
 use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
+use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission;
 use windlass_plan::overrides::permission::Effect;
-use windlass_plan::overrides::pinned::labels_for;
-use windlass_plan::overrides::resolved::effects_of;
 use windlass_plan::owner::placement_of;
 use windlass_plan::placement::protection::is_protected;
 use windlass_plan::render::Refusal;
+use windlass_plan::report_back;
 use windlass_plan::report_back::ReportBackMode;
 use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
-use windlass_plan::{render, report_back};
 use windlass_render::Confinement;
 use windlass_render::cause::Diagnoses;
 use windlass_render::manifest::Manifest;
@@ -278,15 +277,18 @@ impl Delivery {
 
     /// The content of a snapshot after the binding's overrides.
     fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
-        let versions = self.world.overrides.versions_for(binding);
-        let cluster = &binding.spec.target_cluster;
-        let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
+        let cluster = self
+            .world
+            .clusters
+            .get(&ObjectKey::cluster(&binding.spec.target_cluster));
         let none = BTreeMap::new();
-        let labels = &labels_for(binding, known.as_deref().map_or(&none, ResourceExt::labels));
+        let labels = cluster.as_deref().map_or(&none, ResourceExt::labels);
+        let find = |key| self.world.overrides.version_for(binding, key);
+        let loaded = LoadedAssignment::of(binding, content, labels, &find);
         Overridden {
-            effect: Effect::of(&effects_of(&content.placement, &versions, cluster, labels)),
-            incomplete: versions.iter().any(Result::is_err),
-            manifests: render::manifests(content, &versions, cluster, labels, &self.confinement),
+            effect: loaded.effect(),
+            incomplete: !loaded.is_complete(),
+            manifests: loaded.manifests(&self.confinement),
         }
     }
 

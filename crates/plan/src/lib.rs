@@ -8,6 +8,7 @@ pub mod content;
 pub mod demand;
 pub mod identifier;
 pub mod lists;
+pub mod loaded;
 mod omission;
 pub mod overrides;
 pub mod owner;

@@ -7,6 +7,7 @@ use windlass_api::binding::BindingSpec;
 use windlass_api::scoped::UpdateRun;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, labels};
+use windlass_status::assignment::OverrideSnapshots;
 
 /// The placement that a binding or snapshot belongs to. It is in the same namespace, if the object has one.
 #[must_use]
@@ -33,12 +34,7 @@ pub fn owner_reference(placement: &ObjectKey, uid: &str) -> OwnerReference {
 /// The override snapshots that a binding refers to, in the order in which they are applied.
 #[must_use]
 pub fn named_by(spec: &BindingSpec) -> Vec<ObjectKey> {
-    let of_cluster = spec.cluster_resource_override_snapshots.iter().flatten();
-    let of_namespace = spec.resource_override_snapshots.iter().flatten();
-    of_cluster
-        .map(ObjectKey::cluster)
-        .chain(of_namespace.map(|named| ObjectKey::namespaced(&named.namespace, &named.name)))
-        .collect()
+    OverrideSnapshots::from(spec).keys().collect()
 }
 
 /// The override of a snapshot, from the snapshot's name.

@@ -4,6 +4,7 @@
 //! Pure: no client, no clock, no randomness. Time is a parameter, and nothing here can fail.
 
 pub mod addon_transitions;
+pub mod assignment;
 pub mod clock;
 pub mod conditions;
 pub mod defaults;

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use kube::{Client, ResourceExt};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::run::{ClusterStatus, ClusterVersion};
+use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
+use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::{find, status};
 
 use super::scoped::ScopedCache;
@@ -209,22 +210,13 @@ fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
 pub(crate) fn overrides_of(run: &UpdateRun) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
     for cluster in clusters(run) {
-        let now = ClusterVersion {
-            resource_override_snapshots: cluster.resource_override_snapshots.clone(),
-            cluster_resource_override_snapshots: cluster
-                .cluster_resource_override_snapshots
-                .clone(),
-            ..ClusterVersion::default()
-        };
-        for version in [Some(&now), cluster.previous.as_ref()]
-            .into_iter()
-            .flatten()
-        {
-            let namespaced = version.resource_override_snapshots.iter().flatten();
-            keys.extend(namespaced.map(|name| ObjectKey::namespaced(&name.namespace, &name.name)));
-            let cluster = version.cluster_resource_override_snapshots.iter().flatten();
-            keys.extend(cluster.map(ObjectKey::cluster));
-        }
+        keys.extend(OverrideSnapshots::from(cluster).keys());
+        keys.extend(
+            cluster
+                .previous
+                .iter()
+                .flat_map(|previous| OverrideSnapshots::from(previous).keys()),
+        );
     }
     keys
 }

@@ -21,6 +21,7 @@ use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::placement::protection::holds_deselected;
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
+use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
@@ -176,10 +177,7 @@ pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Optio
 
 fn differs(old: &Binding, next: &Binding) -> bool {
     let (old, next) = (&old.spec, &next.spec);
-    old.resource_snapshot_name != next.resource_snapshot_name
-        || old.apply_strategy != next.apply_strategy
-        || old.resource_override_snapshots != next.resource_override_snapshots
-        || old.cluster_resource_override_snapshots != next.cluster_resource_override_snapshots
+    Assignment::of(old) != Assignment::of(next) || old.apply_strategy != next.apply_strategy
 }
 
 /// The hub's objects during the simulation.

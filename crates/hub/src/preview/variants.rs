@@ -6,8 +6,10 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
+use windlass_api::scoped::Binding;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
+use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::render;
 use windlass_plan::render::{Origin, Refusal};
 use windlass_plan::selection::outcome::Selection;
@@ -45,13 +47,11 @@ pub(super) fn by_cluster<'a>(
             ..BindingSpec::default()
         };
         live.picture.overrides.lists(&spec).set(&mut spec);
-        let versions = live.picture.overrides.versions(&spec);
         let labels = labels.get(cluster).copied().unwrap_or(&none);
-        let confinement = live.filter.confinement();
-        (
-            cluster,
-            render::manifests(content, &versions, cluster, labels, confinement),
-        )
+        let binding = Binding::new("", spec);
+        let find = |key| live.picture.overrides.version(key);
+        let loaded = LoadedAssignment::of(&binding, content, labels, &find);
+        (cluster, loaded.manifests(live.filter.confinement()))
     })
 }
 

@@ -12,9 +12,10 @@ use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;
 use windlass_render::report::ManifestOutcome;
+use windlass_status::assignment::Assignment;
 use windlass_status::conditions::{NewCondition, find};
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::digest::{BindingInputs, Digest, binding_digest};
+use windlass_status::digest::Digest;
 
 use super::differences;
 use crate::lists::{self, Omitted};
@@ -235,18 +236,10 @@ pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
     })
 }
 
-/// Digest of what a binding asks for, from the hash of its snapshot and the effect of its override snapshots on its
-/// cluster. The names of the override snapshots don't count: a new version with the same effect there asks for the
-/// same.
+/// Digest of what a binding asks for ([`Assignment::digest`]).
 #[must_use]
 pub fn desired_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
-    binding_digest(&BindingInputs {
-        snapshot_hash,
-        resource_overrides: &[],
-        cluster_resource_overrides: &[],
-        apply_strategy: binding.spec.apply_strategy.as_ref(),
-        variables: &effect.variables(),
-    })
+    Assignment::of(&binding.spec).digest(snapshot_hash, &effect.variables())
 }
 
 /// Fields that a placement leaves to its clusters to set.

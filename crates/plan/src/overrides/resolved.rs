@@ -14,6 +14,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
 use windlass_render::{Cluster, Override, PlacementKey, effects};
+use windlass_status::assignment::OverrideSnapshots;
 
 use super::missing::{Missing, Pending, StoreFailure};
 use super::permission::{Effect, granted};
@@ -76,23 +77,28 @@ pub struct Lists {
     pub namespaced: Option<Vec<NamespacedName>>,
 }
 
+impl From<OverrideSnapshots<'_>> for Lists {
+    fn from(snapshots: OverrideSnapshots<'_>) -> Self {
+        let (cluster, namespaced) = snapshots.to_fields();
+        Self {
+            cluster,
+            namespaced,
+        }
+    }
+}
+
 impl Lists {
     /// The current lists of a binding.
     #[must_use]
     pub fn of(spec: &BindingSpec) -> Self {
-        let cluster = spec.cluster_resource_override_snapshots.clone();
-        let namespaced = spec.resource_override_snapshots.clone();
-        Self {
-            cluster: cluster.filter(|list| !list.is_empty()),
-            namespaced: namespaced.filter(|list| !list.is_empty()),
-        }
+        OverrideSnapshots::from(spec).into()
     }
 
     /// Keys of the snapshots, in the order in which they are applied.
     pub(crate) fn keys(&self) -> Vec<ObjectKey> {
-        let mut spec = BindingSpec::default();
-        self.clone().set(&mut spec);
-        named_by(&spec)
+        OverrideSnapshots::new(self.cluster.as_deref(), self.namespaced.as_deref())
+            .keys()
+            .collect()
     }
 
     /// Writes the lists into the spec of a binding.
@@ -253,7 +259,18 @@ impl Resolved {
     /// The versions that a binding refers to, in order. A missing one is reported in its place.
     #[must_use]
     pub fn versions(&self, spec: &BindingSpec) -> Vec<Result<Version, Missing>> {
-        let missing = |key: ObjectKey| {
+        named_by(spec)
+            .into_iter()
+            .map(|key| self.version(key))
+            .collect()
+    }
+
+    /// The version in an override snapshot.
+    ///
+    /// # Errors
+    /// The snapshot does not exist, or not yet.
+    pub fn version(&self, key: ObjectKey) -> Result<Version, Missing> {
+        self.known.get(&key).cloned().ok_or_else(|| {
             let due = self
                 .pending
                 .iter()
@@ -262,9 +279,7 @@ impl Resolved {
                 key,
                 why: due.map(Pending::to_string),
             }
-        };
-        let version = |key: ObjectKey| self.known.get(&key).cloned().ok_or_else(|| missing(key));
-        named_by(spec).into_iter().map(version).collect()
+        })
     }
 
     /// The effect of a binding's overrides with the current labels of its cluster; none if it has no overrides.

@@ -18,6 +18,7 @@ use windlass_api::{ObjectKey, Time, finalizers, labels, names};
 use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
+use windlass_status::assignment::Assignment;
 use windlass_status::defaults::{EffectiveApply, EffectiveRolling, rollout_type};
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
@@ -468,10 +469,9 @@ fn rollout_binding<'a>(
     );
     let same_content = current.is_some() && current == digest(&target);
     let same_leave = permission::granted(&binding.next) == permission::granted(&target);
-    let same_snapshot = spec.resource_snapshot_name == inputs.desired.latest.name;
-    let same_lists = Lists::of(spec) == Lists::of(&target.spec);
+    let (has, wanted) = (Assignment::of(spec), Assignment::of(&target.spec));
+    let same_objects = has.snapshot == wanted.snapshot && has.overrides == wanted.overrides;
     let quiet = windlass_rollout::touches_no_object(spec.apply_strategy.as_ref(), Some(apply));
-    let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
     let unreachable = inputs.picture.is_unknown(&spec.target_cluster);
     let readiness = match &binding.live {
         // The status describes the spec that the API server has.
@@ -501,13 +501,9 @@ fn rollout_binding<'a>(
         state: spec.state.clone(),
         deleting: binding.next.metadata.deletion_timestamp.is_some(),
         waits,
-        on_target: !waits
-            && same_snapshot
-            && same_lists
-            && same_leave
-            && spec.apply_strategy == target.spec.apply_strategy,
-        settings_only: same_content || (same_snapshot && same_lists && same_leave && quiet),
-        readiness: with_drift(Readiness::of(readiness, reports_diff), binding),
+        on_target: !waits && has == wanted && same_leave && spec.apply_strategy.is_some(),
+        settings_only: same_content || (same_objects && same_leave && quiet),
+        readiness: with_drift(Readiness::of(readiness, has.apply.reports_diff()), binding),
         previously_bound: !spec.resource_snapshot_name.is_empty(),
     }
 }

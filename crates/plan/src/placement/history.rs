@@ -14,6 +14,7 @@ use windlass_api::conditions::RunCondition;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey, labels, names};
+use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::{find, is_true};
 
 use super::picture::Picture;
@@ -168,20 +169,14 @@ impl<'a> History<'a> {
             let previous = cluster.previous.as_ref().and_then(|previous| {
                 Some(Ran {
                     index: self.previous_index(previous)?,
-                    lists: Lists {
-                        cluster: previous.cluster_resource_override_snapshots.clone(),
-                        namespaced: previous.resource_override_snapshots.clone(),
-                    },
+                    lists: OverrideSnapshots::from(previous).into(),
                     labels: moved.and_then(|binding| pinned::record_of(binding)?.before),
                     until: position,
                 })
             });
             let given = Ran {
                 index,
-                lists: Lists {
-                    cluster: cluster.cluster_resource_override_snapshots.clone(),
-                    namespaced: cluster.resource_override_snapshots.clone(),
-                },
+                lists: OverrideSnapshots::from(cluster).into(),
                 labels: recorded.remove(name),
                 until: position + 1,
             }

@@ -11,12 +11,13 @@ use windlass_api::run::{
     ClusterStatus, FailureKind, FailureThreshold, StageStatus, UpdateRunStatus,
 };
 use windlass_api::text;
+use windlass_status::assignment::Assignment;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::room;
 use super::stage::{fail_stage, finish, limit_of, under_way};
 use super::stamp::{self, Stamp};
-use super::view::{RunBinding, RunPlan, Version, is_fresh};
+use super::view::{RunBinding, RunPlan, is_bound_to, is_fresh};
 use super::walk::{self, Found, Walk, Way};
 
 /// Records the start of the rollback.
@@ -88,25 +89,21 @@ impl<'a> Back<'a> {
 
     fn is_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
         let there = self.there.get(cluster.cluster_name.as_str());
-        is_fresh(has) || there.is_some_and(|there| self.brought(there).is_asked_by(has))
-    }
-
-    fn brought<'b>(&'b self, cluster: &'b ClusterStatus) -> Version<'b> {
-        Version::of_run(&self.pass.snapshot, &self.pass.apply, cluster)
+        is_fresh(has) || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
     }
 }
 
 impl Way for Back<'_> {
-    fn version<'b>(&'b self, cluster: &'b ClusterStatus) -> Version<'b> {
+    fn version<'b>(&'b self, cluster: &'b ClusterStatus) -> Assignment<'b> {
         let there = self.there.get(cluster.cluster_name.as_str());
         let previous = there.and_then(|there| there.previous.as_ref());
         cluster
             .previous
             .as_ref()
             .or(previous)
-            .and_then(|previous| Version::back(previous, &self.pass.apply))
+            .and_then(|previous| Assignment::from_record(previous, &self.pass.apply))
             // Clusters without a previous version are skipped, so this never happens.
-            .unwrap_or_else(|| self.brought(cluster))
+            .unwrap_or_else(|| self.pass.assignment(cluster))
     }
 
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str> {

@@ -1,7 +1,8 @@
 //! One pass over a run: its input and its result.
 
 use windlass_api::placement::ApplyStrategy;
-use windlass_api::run::{OnExceeded, StageConfig};
+use windlass_api::run::{ClusterStatus, OnExceeded, StageConfig};
+use windlass_status::assignment::Assignment;
 
 use super::stamp::Stamp;
 use super::view::RunView;
@@ -43,4 +44,11 @@ pub(super) struct Pass<'a> {
     /// Number of clusters in the run.
     pub total: usize,
     pub may_begin: bool,
+}
+
+impl Pass<'_> {
+    /// What the run rolls out to a cluster.
+    pub fn assignment<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
+        Assignment::new(&self.snapshot, cluster.into(), Some(&self.apply))
+    }
 }

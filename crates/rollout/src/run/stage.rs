@@ -4,11 +4,12 @@ use windlass_api::binding::BindingSpec;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
 use windlass_api::text;
+use windlass_status::assignment::Assignment;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::stamp::{self, Stamp};
 use super::threshold::{exceeded, share};
-use super::view::{RunBinding, RunPlan, Version, is_fresh, version_of};
+use super::view::{RunBinding, RunPlan, is_fresh, version_of};
 use super::walk::{self, Found, Walk, Way, finished_at};
 use super::{room, tasks};
 
@@ -18,8 +19,8 @@ struct Forward<'a> {
 }
 
 impl Way for Forward<'_> {
-    fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Version<'a> {
-        Version::of_run(&self.pass.snapshot, &self.pass.apply, cluster)
+    fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
+        self.pass.assignment(cluster)
     }
 
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str> {

@@ -6,9 +6,9 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
-use windlass_api::run::{ClusterStatus, ClusterVersion, UpdateRunStatus};
+use windlass_api::run::{ClusterVersion, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
-use windlass_status::defaults::EffectiveApply;
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
 
 /// A run at one moment, and everything that it depends on.
@@ -82,7 +82,7 @@ pub struct RunBinding<'a> {
     pub why: Option<&'a Condition>,
 }
 
-/// A version for one cluster.
+/// An [`Assignment`] that owns its parts.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Target {
     /// Name of the resource snapshot.
@@ -96,81 +96,27 @@ pub struct Target {
 }
 
 impl Target {
+    fn assignment(&self) -> Assignment<'_> {
+        let overrides =
+            OverrideSnapshots::new(self.cluster_overrides.as_deref(), self.overrides.as_deref());
+        Assignment::new(&self.snapshot, overrides, Some(&self.apply))
+    }
+
     /// Whether a binding asks for exactly this version.
     #[must_use]
     pub fn is_asked_by(&self, spec: &BindingSpec) -> bool {
-        let version = Version {
-            snapshot: &self.snapshot,
-            cluster_overrides: self.cluster_overrides.as_ref(),
-            overrides: self.overrides.as_ref(),
-            apply: &self.apply,
-        };
-        version.is_asked_by(spec)
+        is_bound_to(spec, self.assignment())
     }
 
     /// Writes this version into the spec of a binding.
     pub fn set(&self, spec: &mut BindingSpec) {
         spec.state = BindingState::Bound;
-        spec.resource_snapshot_name.clone_from(&self.snapshot);
-        spec.cluster_resource_override_snapshots = filled(self.cluster_overrides.as_ref()).cloned();
-        spec.resource_override_snapshots = filled(self.overrides.as_ref()).cloned();
-        spec.apply_strategy = Some(EffectiveApply::of(Some(&self.apply)).written());
+        self.assignment().write_to(spec);
     }
 }
 
-/// A version for one cluster, as recorded in a run.
-#[derive(Clone, Copy)]
-pub(super) struct Version<'a> {
-    snapshot: &'a str,
-    cluster_overrides: Option<&'a Vec<String>>,
-    overrides: Option<&'a Vec<NamespacedName>>,
-    apply: &'a ApplyStrategy,
-}
-
-impl<'a> Version<'a> {
-    /// The version that a run rolls out to a cluster.
-    pub fn of_run(snapshot: &'a str, apply: &'a ApplyStrategy, cluster: &'a ClusterStatus) -> Self {
-        Self {
-            snapshot,
-            cluster_overrides: cluster.cluster_resource_override_snapshots.as_ref(),
-            overrides: cluster.resource_override_snapshots.as_ref(),
-            apply,
-        }
-    }
-
-    /// The version to which a cluster is rolled back; none if it had none.
-    pub fn back(previous: &'a ClusterVersion, apply: &'a ApplyStrategy) -> Option<Self> {
-        Some(Self {
-            snapshot: previous.resource_snapshot_name.as_deref()?,
-            cluster_overrides: previous.cluster_resource_override_snapshots.as_ref(),
-            overrides: previous.resource_override_snapshots.as_ref(),
-            apply: previous.apply_strategy.as_ref().unwrap_or(apply),
-        })
-    }
-
-    /// Whether a binding asks for exactly this version.
-    pub fn is_asked_by(&self, spec: &BindingSpec) -> bool {
-        spec.state == BindingState::Bound
-            && spec.resource_snapshot_name == self.snapshot
-            && filled(spec.cluster_resource_override_snapshots.as_ref())
-                == filled(self.cluster_overrides)
-            && filled(spec.resource_override_snapshots.as_ref()) == filled(self.overrides)
-            && EffectiveApply::of(spec.apply_strategy.as_ref())
-                == EffectiveApply::of(Some(self.apply))
-    }
-
-    /// The change that gives this version to a cluster.
-    pub fn to_move(self, binding: &RunBinding<'_>) -> Move {
-        Move {
-            binding: binding.name.to_owned(),
-            target: Target {
-                snapshot: self.snapshot.to_owned(),
-                cluster_overrides: self.cluster_overrides.cloned(),
-                overrides: self.overrides.cloned(),
-                apply: self.apply.clone(),
-            },
-        }
-    }
+pub(super) fn is_bound_to(spec: &BindingSpec, assignment: Assignment<'_>) -> bool {
+    spec.state == BindingState::Bound && Assignment::of(spec) == assignment
 }
 
 /// Whether a binding never had a version, because it is new or was recreated.
@@ -181,21 +127,7 @@ pub(super) fn is_fresh(spec: &BindingSpec) -> bool {
 /// The version that a binding asks for, for a later rollback. `apply` is the apply strategy of the run.
 #[must_use]
 pub fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
-    let has = EffectiveApply::of(spec.apply_strategy.as_ref());
-    ClusterVersion {
-        resource_snapshot_name: Some(spec.resource_snapshot_name.clone())
-            .filter(|name| !name.is_empty()),
-        resource_override_snapshots: filled(spec.resource_override_snapshots.as_ref()).cloned(),
-        cluster_resource_override_snapshots: filled(
-            spec.cluster_resource_override_snapshots.as_ref(),
-        )
-        .cloned(),
-        apply_strategy: (has != EffectiveApply::of(Some(apply))).then(|| has.written()),
-    }
-}
-
-fn filled<T>(list: Option<&Vec<T>>) -> Option<&Vec<T>> {
-    list.filter(|list| !list.is_empty())
+    Assignment::of(spec).to_record(apply)
 }
 
 /// What to write, in this order. The state is valid after each write.
@@ -242,4 +174,19 @@ pub struct Move {
     pub binding: String,
     /// The version that it should ask for.
     pub target: Target,
+}
+
+impl Move {
+    pub(super) fn new(binding: &RunBinding<'_>, assignment: Assignment<'_>) -> Self {
+        let (cluster_overrides, overrides) = assignment.overrides.to_fields();
+        Self {
+            binding: binding.name.to_owned(),
+            target: Target {
+                snapshot: assignment.snapshot.to_owned(),
+                cluster_overrides,
+                overrides,
+                apply: assignment.apply.to_strategy(),
+            },
+        }
+    }
 }

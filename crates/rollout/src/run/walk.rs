@@ -8,11 +8,12 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::raw::stored_size;
 use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
+use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::stamp::{self, Stamp};
 use super::threshold::{Judgement, judge, pending_message};
-use super::view::{Exceptions, RunBinding, RunPlan, RunView, Version, is_fresh};
+use super::view::{Exceptions, Move, RunBinding, RunPlan, RunView, is_bound_to, is_fresh};
 
 /// A cluster that takes longer is reported.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -137,7 +138,7 @@ impl Walk<'_> {
 /// The direction of a walk.
 pub trait Way {
     /// The version that a cluster should get.
-    fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Version<'a>;
+    fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a>;
     /// Starts with a cluster that has this version now. Returns the reason if that is not allowed.
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str>;
     /// For a cluster that was started but does not have its version: whether the version was never written, or the
@@ -218,7 +219,7 @@ fn follow(
     let version = way.version(cluster);
     // If the run has started a cluster without a change, a label that changes later waits for the next run.
     let is_change = !walk.is_forward || cluster.previous.is_some();
-    if !version.is_asked_by(binding.spec) || is_change && walk.is_relabelled(cluster) {
+    if !is_bound_to(binding.spec, version) || is_change && walk.is_relabelled(cluster) {
         if !way.is_unwritten(cluster, binding) {
             let message = format!(
                 "Somebody else changed binding {} while the run was updating the cluster",
@@ -230,7 +231,7 @@ fn follow(
                 .get_or_insert((cluster.cluster_name.clone(), message));
             return;
         }
-        plan.moves.push(version.to_move(binding));
+        plan.moves.push(Move::new(binding, version));
         found.unfinished += 1;
         found.under_way += 1;
         in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
@@ -321,7 +322,7 @@ fn begin_with(
         }
         Place::Bound(binding) => binding,
     };
-    let has = way.version(cluster).is_asked_by(binding.spec) && !walk.is_relabelled(cluster);
+    let has = is_bound_to(binding.spec, way.version(cluster)) && !walk.is_relabelled(cluster);
     let now = walk.stamp.now;
     if has && walk.may_begin && judge(binding, None, now, now) == Judgement::Done {
         start(walk, cluster);
@@ -340,7 +341,7 @@ fn begin_with(
         if let Err(why) = way.begin(cluster, binding.spec) {
             return skip(walk, cluster, RunReason::ClusterChangedByOthers, why);
         }
-        plan.moves.push(way.version(cluster).to_move(binding));
+        plan.moves.push(Move::new(binding, way.version(cluster)));
     } else if let Readiness::Failed(_) = binding.readiness {
         // It has already failed with that version, and may not report again.
         plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));

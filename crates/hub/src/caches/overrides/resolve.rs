@@ -154,9 +154,17 @@ impl Overrides {
     /// The same, with the binding's own copies in the place of deleted snapshots.
     #[must_use]
     pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
-        let copy = |missing: Missing| copy_of(binding, &missing.key).ok_or(missing);
-        let versions = self.versions_of(&binding.spec).into_iter();
-        versions.map(|version| version.or_else(copy)).collect()
+        let keys = named_by(&binding.spec).into_iter();
+        keys.map(|key| self.version_for(binding, key)).collect()
+    }
+
+    /// The version in an override snapshot, or the binding's own copy if the snapshot was deleted.
+    ///
+    /// # Errors
+    /// Neither exists.
+    pub fn version_for(&self, binding: &Binding, key: ObjectKey) -> Result<Version, Missing> {
+        let found = self.version(&key).or_else(|| copy_of(binding, &key));
+        found.ok_or_else(|| self.missing(key))
     }
 
     /// The deleted overrides that bindings still name, each with the last of its named snapshots.

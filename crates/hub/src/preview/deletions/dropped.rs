@@ -15,12 +15,11 @@ use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::id_of;
+use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
-use windlass_plan::overrides::pinned::labels_for;
 use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::plan;
 use windlass_plan::removal::{self, Fate};
-use windlass_plan::render;
 use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
@@ -191,10 +190,10 @@ fn delivered(
     let effect = overrides.effect(spec).unwrap_or(Effect::Nothing);
     let is_same = permission::granted(binding).is_none_or(|granted| granted == effect);
     let rendered = is_same.then(|| {
-        let (versions, confinement) = (overrides.versions(spec), live.filter.confinement());
-        let cluster = &spec.target_cluster;
-        let labels = labels_for(binding, member.labels());
-        render::manifests(content, &versions, cluster, &labels, confinement)
+        LoadedAssignment::of(binding, content, member.labels(), &|key| {
+            overrides.version(key)
+        })
+        .manifests(live.filter.confinement())
     });
     let rendered = rendered.and_then(Result::ok);
     rendered.unwrap_or_else(|| Arc::clone(&content.manifests))

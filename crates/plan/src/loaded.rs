@@ -1,0 +1,82 @@
+//! A binding's [`Assignment`], with the objects that its names refer to.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Binding;
+use windlass_render::Confinement;
+use windlass_render::manifest::Manifest;
+use windlass_status::assignment::Assignment;
+
+use crate::content::Content;
+use crate::overrides::missing::Missing;
+use crate::overrides::permission::Effect;
+use crate::overrides::pinned::labels_for;
+use crate::overrides::resolved::effects_of;
+use crate::overrides::version::Version;
+use crate::render::{self, Refusal};
+
+/// The input of rendering. Delivery, previews, `recover` and the dashboard all use it, so they get the same manifests.
+#[non_exhaustive]
+pub struct LoadedAssignment<'a> {
+    content: &'a Content,
+    overrides: Vec<Result<Version, Missing>>,
+    cluster: &'a str,
+    labels: Cow<'a, BTreeMap<String, String>>,
+}
+
+impl<'a> LoadedAssignment<'a> {
+    /// Loads each override snapshot with `find`. `content` is that of the resource snapshot. `labels` are the cluster's
+    /// current labels; those that an update run has recorded on the binding take precedence.
+    #[must_use]
+    pub fn of(
+        binding: &'a Binding,
+        content: &'a Content,
+        labels: &'a BTreeMap<String, String>,
+        find: &dyn Fn(ObjectKey) -> Result<Version, Missing>,
+    ) -> Self {
+        Self {
+            content,
+            overrides: Assignment::of(&binding.spec)
+                .overrides
+                .keys()
+                .map(find)
+                .collect(),
+            cluster: &binding.spec.target_cluster,
+            labels: labels_for(binding, labels),
+        }
+    }
+
+    /// Whether every override snapshot exists.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.overrides.iter().all(Result::is_ok)
+    }
+
+    /// The effect of the overrides on the cluster, which is part of the digest.
+    #[must_use]
+    pub fn effect(&self) -> Effect {
+        Effect::of(&effects_of(
+            &self.content.placement,
+            &self.overrides,
+            self.cluster,
+            &self.labels,
+        ))
+    }
+
+    /// Renders the cluster's manifests.
+    ///
+    /// # Errors
+    /// An override can't be applied, or an object can't be placed.
+    pub fn manifests(&self, confinement: &Confinement) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+        render::manifests(
+            self.content,
+            &self.overrides,
+            self.cluster,
+            &self.labels,
+            confinement,
+        )
+    }
+}
