@@ -1,4 +1,5 @@
-//! The content of resource snapshots. It is fetched when a binding needs it, and shared while it is in use.
+//! The content of resource snapshots. It is fetched when a binding needs it, unless the hub has just written it. It
+//! is shared while it is in use.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -72,18 +73,28 @@ impl Contents {
     /// # Errors
     /// The hub's API server did not answer.
     pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        self.read(master, Reuse::Likely).await
+        self.read(master, Reuse::Likely, Vec::new()).await
     }
 
     /// As [`Self::get`], for a content that is probably not needed again.
     pub(crate) async fn peek(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        self.read(master, Reuse::Unlikely).await
+        self.read(master, Reuse::Unlikely, Vec::new()).await
+    }
+
+    /// Keeps the content of a group that the hub has just created, so that delivery doesn't fetch it. `created` are
+    /// the API server's answers, with the master last.
+    pub(crate) async fn keep(&self, created: Vec<Snapshot>) -> Result<(), ApiError> {
+        if let Some(master) = created.last().map(ObjectKey::of) {
+            self.read(&master, Reuse::Likely, created).await?;
+        }
+        Ok(())
     }
 
     async fn read(
         &self,
         master: &ObjectKey,
         reuse: Reuse,
+        created: Vec<Snapshot>,
     ) -> Result<Option<Arc<Content>>, ApiError> {
         let Some(meta) = self.world.snapshots.get(master) else {
             return Ok(None);
@@ -96,7 +107,7 @@ impl Contents {
         let landed = flight.lock().await;
         let content = match self.shared(&uid) {
             Some(content) => Ok(Some(content)),
-            None => self.load(master, &meta, &uid).await,
+            None => self.load(master, &meta, &uid, created).await,
         };
         if let (Ok(Some(content)), Reuse::Likely) = (&content, reuse) {
             self.recent
@@ -117,6 +128,7 @@ impl Contents {
         master: &ObjectKey,
         meta: &SnapshotMeta,
         uid: &str,
+        mut created: Vec<Snapshot>,
     ) -> Result<Option<Arc<Content>>, ApiError> {
         let Some(placement) = placement_of(meta) else {
             return Ok(None);
@@ -131,9 +143,12 @@ impl Contents {
         let mut objects = Vec::new();
         let mut origins = Vec::new();
         for (number, part) in group.objects().enumerate() {
-            let Some(part) = self.fetch(part).await? else {
-                return Ok(None);
+            let is_same = |it: &Snapshot| it.metadata.uid == part.metadata.uid;
+            let part = match created.iter().position(is_same) {
+                Some(at) => Some(created.swap_remove(at)),
+                None => self.fetch(part).await?,
             };
+            let Some(part) = part else { return Ok(None) };
             let sources = sources_of(&part);
             origins.extend(sources.into_iter().map(|source| Origin {
                 part: number,

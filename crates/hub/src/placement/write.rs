@@ -24,6 +24,7 @@ impl Actor {
             self.writer.delete(&**snapshot).await?;
             self.world.snapshots.observe_deleted(snapshot);
         }
+        let mut created = Vec::new();
         for snapshot in &plan.create {
             let live = self
                 .writer
@@ -32,8 +33,10 @@ impl Actor {
                 .map_err(|error| snapshot_marks::refused(snapshot, error))?;
             self.world
                 .snapshots
-                .observe(snapshots::meta_of(live.metadata));
+                .observe(snapshots::meta_of(live.metadata.clone()));
+            created.push(live);
         }
+        self.contents.keep(created).await?;
         for (snapshot, latest) in &plan.relabel {
             let live = snapshot_marks::relabel(&self.writer, snapshot, *latest).await?;
             self.world.snapshots.observe(live);
