@@ -1,9 +1,10 @@
-//! Time and memory of reading an index: of 1, 10 and 60 MiB, or of the sizes given in MiB.
+//! Measures the time and memory needed to read an index of 1, 10 and 60 MiB, or of the sizes given in MiB.
 //!
-//! Each size has two processes of its own, so that no figure holds another's memory: one writes a document
-//! like those of large public repositories into a temporary directory and serves it, one reads it. The
-//! growth is the reader's VmHWM after the reading less that before, when its runtime and client stood; it
-//! holds the catalogue that was read. What reading takes besides shows where one version per chart is kept.
+//! Each size uses separate processes, so that one measurement doesn't include another's memory. One process writes an
+//! index like those of large public repositories to a temporary file and serves it. Another one reads it.
+//!
+//! "Peak growth" is the increase of the reader's VmHWM during the read, after its runtime and client have started. It
+//! includes the resulting catalogue. The rows that keep one version per chart show the overhead of the read itself.
 
 use std::error::Error;
 use std::fs::File;
@@ -64,7 +65,7 @@ fn row(size: &str, path: &PathBuf) -> Outcome {
     Ok(())
 }
 
-/// The process that serves; it ends with this value.
+/// The server process. It is killed on drop.
 struct Server(Child);
 
 impl Server {
@@ -102,7 +103,7 @@ async fn measure(url: &str, max_versions: i32) -> Outcome {
     };
     let source = Source::of(&spec, None, None)?;
     let (in_use, limits) = (InUse::new(), Limits::default());
-    // The client's own memory is no part of a reading's.
+    // Create a client first, so that its memory isn't counted as part of the read.
     drop(windlass_addons::http::Http::new(&source)?);
     let before = peak()?;
     let begun = clock::monotonic();
@@ -160,7 +161,7 @@ fn answer(mut connection: TcpStream, path: &Path) -> Outcome {
     Ok(())
 }
 
-/// Charts of 120 versions each, with all that a real entry has, until the size is reached.
+/// Writes charts with 120 realistic versions each, until the file has `size` bytes.
 fn write_index(size: u64, path: &Path) -> Outcome {
     let mut file = BufWriter::new(File::create(path)?);
     let mut written = 0;

@@ -1,12 +1,11 @@
-//! The bytes of a chart's archive, from either kind of repository.
+//! Downloads a chart archive from a classic repository or an OCI registry.
 //!
-//! What comes is held against the digest that the catalogue has. A mismatch may pass: an index can be newer
-//! than the mirror that serves its archives, and the next reading of the repository brings both together.
+//! The download is checked against the digest in the catalogue. A mismatch is transient: an index can be newer than the
+//! mirror that serves its archives, and the next read of the repository can resolve that.
 //!
-//! Credentials and our certificate go to the repository's own origin only. There is no switch to send them
-//! further (Helm's `--pass-credentials`), so that a foreign url in an index is fetched as a stranger; and it
-//! is not fetched over http if the repository is https, nor from a link-local address, nor from a loopback
-//! address if the repository is elsewhere.
+//! Credentials and the client certificate are sent only to the repository's origin. There is no equivalent of Helm's
+//! `--pass-credentials`, so a URL on another host is fetched anonymously. A URL in an index is rejected if it uses http
+//! while the repository uses https, if it is link-local, or if it is a loopback address and the repository is not.
 
 use std::time::Duration;
 
@@ -21,14 +20,14 @@ use crate::oci::registry::{Registry, Repository, sha256};
 use crate::oci::{challenge, chart_in, manifest, may_ask, repositories, tags};
 use crate::source::{Protocol, Source, is_repository_name};
 
-/// Bounds of a fetch.
+/// Limits for one download.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Most bytes of an archive.
+    /// Maximum size of an archive, in bytes.
     pub bytes: usize,
-    /// Most bytes of a manifest.
+    /// Maximum size of a manifest, in bytes.
     pub manifest_bytes: usize,
-    /// How long to wait before something is asked for again.
+    /// The delay before the first retry.
     pub pause: Duration,
 }
 
@@ -42,33 +41,32 @@ impl Default for Limits {
     }
 }
 
-/// A chart's archive.
+/// A downloaded chart archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Archive {
-    /// A gzipped tar.
+    /// The contents, as a gzipped tar file.
     pub bytes: Vec<u8>,
-    /// Digest of the bytes.
+    /// The SHA-256 of `bytes`.
     pub digest: Digest,
     /// The version, as the repository spells it.
     pub version: String,
 }
 
-/// Where an archive is.
+/// The location of an archive.
 #[derive(Debug, PartialEq, Eq)]
 enum Place {
-    /// At a url.
     Url(Url),
-    /// In a registry: its url, the repository, and tag or digest.
+    /// The registry's URL, the repository name, and a tag or digest.
     Registry(Url, String, String),
 }
 
-/// Fetches the archive of one version of a chart.
+/// Downloads the archive of one version of a chart.
 ///
 /// # Errors
 ///
-/// As the status codes say. Terminal besides: SourceNotFound if the version has no url;
-/// SourceRejectedRequest for a url that is not asked. Transient: a digest that does not fit, an answer that
-/// is no archive or larger than what is read of one.
+/// HTTP errors are classified by [`Failure::of_status`]. Also terminal: SourceNotFound if the version has no URL, and
+/// SourceRejectedRequest if its URL is not allowed. Transient: a digest mismatch, or a response that is too large or
+/// not an archive.
 pub async fn fetch(
     source: &Source,
     chart: &str,
@@ -176,7 +174,6 @@ async fn manifest_body(
     answer.whole(most).await
 }
 
-/// Where the archive of a version is.
 fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, Failure> {
     match source.protocol {
         Protocol::Oci => {
@@ -188,7 +185,7 @@ fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, 
                     let message = format!("the repository does not list the chart {chart}");
                     Failure::terminal(Fault::SourceNotFound, message)
                 })?;
-            // The digest, where it is known: the tag may have moved since.
+            // Prefer the digest, because the tag may have moved since the repository was read.
             let digest = version
                 .digest
                 .as_deref()
@@ -200,7 +197,7 @@ fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, 
     }
 }
 
-/// Where the first url of an index's entry leads.
+/// Resolves and checks the first URL of an index entry.
 fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Failure> {
     let urls = version.urls.as_deref().unwrap_or_default();
     let Some(text) = urls.first() else {
@@ -233,8 +230,8 @@ fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Fai
     Ok(place)
 }
 
-/// A url of an index, as Helm resolves it: relative to the repository as to a directory; the repository's
-/// query goes with it, for it may be what opens the door.
+/// Resolves a URL from an index as Helm does, with the repository URL as the base directory. A relative URL keeps the
+/// repository's query, which may contain a token.
 fn resolve(base: &Url, text: &str) -> Option<Url> {
     let mut directory = base.clone();
     let path = base.path().trim_end_matches('/');
@@ -243,7 +240,7 @@ fn resolve(base: &Url, text: &str) -> Option<Url> {
     directory.set_query(None);
     directory.set_fragment(None);
     let mut url = directory.join(text).ok()?;
-    // What an index holds is nobody's credentials.
+    // Never use credentials that come from an index.
     let _ = url.set_username("");
     let _ = url.set_password(None);
     if Url::parse(text).is_err() && same_origin(&url, base) && url.query().is_none() {
@@ -252,10 +249,10 @@ fn resolve(base: &Url, text: &str) -> Option<Url> {
     Some(url)
 }
 
-/// A chart in a registry, `host/path/chart:tag`; without a tag it is that of the version.
+/// Parses the OCI reference `host/path/chart:tag`. The tag defaults to the chart's version.
 fn referenced(rest: &str, version: &str) -> Option<(Url, Place)> {
     let (name, tag) = match rest.rsplit_once(':') {
-        // A colon before the last slash is the port's.
+        // A colon before the last slash separates the port.
         Some((name, tag)) if !tag.contains('/') => (name, tag.to_owned()),
         _ => (rest, tags::tag_of(version)),
     };

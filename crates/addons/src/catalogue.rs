@@ -1,4 +1,4 @@
-//! What a repository offers, bounded, and the AddonCharts that it comes to.
+//! Collects a repository's charts and versions within size limits, and builds AddonChart specs from them.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,29 +13,29 @@ use windlass_status::Digest;
 use crate::failure::Failure;
 use crate::version::Loose;
 
-/// What one reading of a repository has found.
+/// The charts found by one read of a repository.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Catalogue {
-    /// By name of the chart, as the repository spells it.
+    /// The charts by name, as the repository spells it.
     pub charts: BTreeMap<String, Chart>,
-    /// Entries that were left out, for they have no valid name or version.
+    /// Entries that were skipped because their name or version is invalid.
     pub skipped: Skipped,
 }
 
-/// Entries that were left out.
+/// A summary of skipped entries.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Skipped {
-    /// How many.
+    /// The total number of skipped entries.
     pub number: usize,
-    /// The first of them, each as chart and version.
+    /// The first skipped entries, each as `chart version`.
     pub first: Vec<String>,
 }
 
 impl Skipped {
-    /// Most that are named.
+    /// Maximum length of `first`.
     const NAMED: usize = 20;
 
-    /// Adds one.
+    /// Records a skipped entry.
     pub fn add(&mut self, what: &str) {
         self.number += 1;
         if self.first.len() < Self::NAMED {
@@ -43,7 +43,7 @@ impl Skipped {
         }
     }
 
-    /// Adds others.
+    /// Merges another summary into this one.
     pub fn extend(&mut self, others: Self) {
         self.number += others.number;
         let room = Self::NAMED - self.first.len();
@@ -51,39 +51,39 @@ impl Skipped {
     }
 }
 
-/// Versions of which only the tag is known: the next reading goes on with them.
+/// Versions that are known only by their tag. The next read fetches their details.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Pending {
-    /// How many.
+    /// The number of pending versions.
     pub number: usize,
-    /// Why the last of them could not be looked at, if it was asked for at all.
+    /// The last error, if a request for a pending version failed.
     pub cause: Option<Failure>,
 }
 
-/// A chart.
+/// A chart and its versions.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Chart {
-    /// What the newest version says of itself.
+    /// The description of the newest version.
     pub description: Option<String>,
-    /// Newest first; bounded.
+    /// The versions that are kept, newest first.
     pub versions: Vec<ChartVersion>,
-    /// How many versions there are besides.
+    /// The number of older versions that were dropped.
     pub omitted: usize,
 }
 
-/// Which versions are in use, by chart: they are kept whatever the bound.
+/// The versions that Addons use, by chart name. They are kept regardless of the version limit.
 pub type InUse = BTreeMap<String, Vec<String>>;
 
-/// One entry of a repository, as it says itself.
+/// One chart version, as the repository describes it.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Entry {
-    /// Version and what belongs to it; bounded by [`Collector::add`].
+    /// The version and its metadata.
     pub version: ChartVersion,
-    /// What it says of itself.
+    /// The chart's description in this version.
     pub description: Option<String>,
 }
 
-/// Gathers a catalogue entry by entry, and never holds more than what is kept of it.
+/// Builds a catalogue one entry at a time. It drops excess versions immediately, to limit memory use.
 #[derive(Debug)]
 pub struct Collector<'a> {
     max_versions: usize,
@@ -92,17 +92,17 @@ pub struct Collector<'a> {
     skipped: Skipped,
 }
 
-/// The versions of one chart: in a map by their order, so that the lowest falls out first.
+/// The versions of one chart, sorted so that the lowest is dropped first.
 #[derive(Debug, Default)]
 struct Gathered {
     kept: BTreeMap<Loose, Entry>,
-    /// How many of them are kept for being in use alone.
+    /// The number of kept versions that are in use. They don't count towards the limit.
     pinned: usize,
     omitted: usize,
 }
 
 impl<'a> Collector<'a> {
-    /// An empty one, that keeps so many versions of each chart besides those in use.
+    /// Creates a collector that keeps `max_versions` versions of each chart, plus those in use.
     #[must_use]
     pub fn new(max_versions: usize, in_use: &'a InUse) -> Self {
         Self {
@@ -113,8 +113,8 @@ impl<'a> Collector<'a> {
         }
     }
 
-    /// Notes that a repository has a chart, also one without a valid version. Says whether it may be called
-    /// so; if not, it is left out and counted.
+    /// Records a chart, even if it has no valid version. If the name is invalid, counts the chart as skipped and
+    /// returns false.
     pub fn chart(&mut self, name: &str) -> bool {
         let valid = is_chart_name(name);
         if !valid {
@@ -125,8 +125,8 @@ impl<'a> Collector<'a> {
         valid
     }
 
-    /// Takes an entry of a chart; one that is no valid version is left out and counted. Of two of the same
-    /// spelling the one that was made later stays, and the first if that does not decide.
+    /// Adds a version of a chart, or counts it as skipped if it is invalid. If two entries have the same version
+    /// string, the one with the later `created` time wins. On a tie, the first one wins.
     pub fn add(&mut self, chart: &str, entry: Entry) {
         let version = Loose::parse(&entry.version.version);
         let (Some(version), true) = (version, self.chart(chart)) else {
@@ -141,12 +141,12 @@ impl<'a> Collector<'a> {
         gathered.add(version, entry, in_use, self.max_versions);
     }
 
-    /// Notes an entry that can't even be read.
+    /// Counts an entry that could not be parsed as skipped.
     pub fn skip(&mut self, what: &str) {
         self.skipped.add(what);
     }
 
-    /// What came of it.
+    /// Returns the catalogue.
     #[must_use]
     pub fn finish(self) -> Catalogue {
         let charts = self.charts.into_iter();
@@ -195,7 +195,7 @@ impl Gathered {
     }
 }
 
-/// Whether a chart may be called so: a plain name, no path.
+/// Whether `name` is a valid chart name. Paths are not.
 #[must_use]
 pub fn is_chart_name(name: &str) -> bool {
     !name.is_empty()
@@ -206,12 +206,12 @@ pub fn is_chart_name(name: &str) -> bool {
         && !name.chars().any(char::is_control)
 }
 
-/// Most of an AddonChart's JSON, in bytes: well below what etcd takes.
+/// Maximum size of an AddonChart's versions as JSON, in bytes. This is well below etcd's limit.
 const CHART_LIMIT: usize = 512 * 1024;
-/// Most characters of a description.
+/// Maximum length of a description, in characters.
 const DESCRIPTION_LIMIT: usize = 500;
 
-/// Name of the AddonChart of a chart. It ends with a digest of both names, so that no two pairs have one name.
+/// Returns the name of a chart's AddonChart. It ends with a digest of both names, to avoid collisions.
 #[must_use]
 pub fn object_name(repository: &str, chart: &str) -> String {
     let digest = Digest::of_json(&json!([repository, chart])).to_string();
@@ -233,10 +233,10 @@ pub fn object_name(repository: &str, chart: &str) -> String {
     parts.join("-")
 }
 
-/// What the AddonChart of a chart says. `before` is what it said; of a version in use that the repository does
-/// not offer any more, that is kept and marked.
+/// Builds the spec of an AddonChart. If a version is in use but no longer in the repository, it is copied from the
+/// previous spec `before` and marked as removed.
 ///
-/// The list is bounded by its size, too: the oldest versions that are not in use are left out until it fits.
+/// If the list is too large, the oldest unused versions are dropped until it fits.
 #[must_use]
 pub fn chart_spec(
     repository: &str,
@@ -291,8 +291,8 @@ fn size_of(version: &ChartVersion) -> usize {
     serde_json::to_vec(version).map_or(0, |text| text.len())
 }
 
-/// The newest version that can be placed and is neither a prerelease nor deprecated; if there is none, the
-/// newest that is no prerelease; then the newest. `versions` are in order, newest first.
+/// Returns the newest available version that is neither a prerelease nor deprecated. Falls back to the newest one that
+/// is not a prerelease, and then to the newest one. `versions` must be sorted newest first.
 #[must_use]
 pub fn latest(versions: &[ChartVersion]) -> Option<&ChartVersion> {
     let available = || {

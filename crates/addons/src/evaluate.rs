@@ -1,34 +1,38 @@
-//! What a repository's status says: one pure function from what happened to the whole of it.
-//! docs/addon-diagnostics.md explains it to users.
+//! Computes the status of an AddonRepository with a pure function. `docs/addon-diagnostics.md` explains the status to
+//! users.
 //!
-//! | condition | first that holds | status, reason |
+//! | condition | first case that applies | status, reason |
 //! |---|---|---|
-//! | Stalled | the spec can't work | True, its fault |
+//! | Stalled | the spec is invalid | True, the fault |
 //! | | the internal repository is stalled | True, its reason |
-//! | | no attempt now, not suspended, and it stood for this spec | as it was |
-//! | | a reading that somebody has to fix | True, its fault |
-//! | | five failures in a row | True, `RetriesExceeded` |
-//! | | else | absent |
-//! | Ready | credentials can't be used | False, `AuxiliaryResourcesFailed` |
+//! | | no attempt in this pass, not suspended, and already stalled for this spec | unchanged |
+//! | | a terminal failure | True, the fault |
+//! | | five consecutive failures | True, `RetriesExceeded` |
+//! | | otherwise | absent |
+//! | Ready | the credentials are unusable | False, `AuxiliaryResourcesFailed` |
 //! | | the internal repository is not ready | False, its reason |
 //! | | stalled | False, the same reason |
-//! | | read now, or before under the same spec and credentials (the latch) | True, `Success`; `Suspended` |
-//! | | else | Unknown, `AwaitingInitialSync` |
+//! | | read now, or earlier with the same spec and credentials (the latch) | True, `Success` or `Suspended` |
+//! | | otherwise | Unknown, `AwaitingInitialSync` |
 //! | Reconciling | stalled | absent |
 //! | | the internal repository is not ready | True, `Reconciling` |
-//! | | credentials can't be used | True, `ProgressingWithRetry` |
-//! | | AddonCharts could not be written, now or before | True, `ProgressingWithRetry` |
-//! | | failures | True, `ProgressingWithRetry` |
-//! | | suspended while the catalogue is not what the repository offers | True, `Suspended` |
+//! | | the credentials are unusable | True, `ProgressingWithRetry` |
+//! | | writing the AddonCharts failed, now or earlier | True, `ProgressingWithRetry` |
+//! | | the last read failed | True, `ProgressingWithRetry` |
+//! | | suspended while the catalogue is out of sync | True, `Suspended` |
 //! | | Ready is Unknown | True, `AwaitingInitialSync` |
-//! | | else | absent |
-//! | Synced, only after an attempt | not read | False, `SyncFailed` |
-//! | | AddonCharts could not be written | False, `CatalogUpdateFailed` |
-//! | | else | True, `Success` |
+//! | | otherwise | absent |
+//! | Synced, only after an attempt | the read failed | False, `SyncFailed` |
+//! | | writing the AddonCharts failed | False, `CatalogUpdateFailed` |
+//! | | otherwise | True, `Success` |
 //!
-//! Three invariants: Ready=True and Synced=True have no abnormal condition; everything else has exactly one; and
-//! all of it is about the present generation, but for a Synced that is about the last attempt. Only the last
-//! status, the spec and the Secrets decide: of a restart nothing is seen.
+//! Reconciling and Stalled are the abnormal conditions. There are three invariants:
+//!
+//! * A status with Ready=True and Synced=True has no abnormal condition.
+//! * Every other status has exactly one.
+//! * All conditions refer to the current generation, except Synced, which refers to the last attempt.
+//!
+//! The only inputs that persist are the previous status, the spec and the Secrets, so a restart changes nothing.
 
 mod conditions;
 
@@ -42,115 +46,116 @@ use crate::catalogue::{Pending, Skipped};
 use crate::failure::{Failure, Fault};
 use crate::schedule::{self, MAX_FAILURES, SHORTEST_INTERVAL};
 
-/// Type of a condition.
+/// Condition type: the repository is usable.
 pub const READY: &str = "Ready";
-/// Type of a condition.
+/// Condition type: the last attempt read the repository and updated its AddonCharts.
 pub const SYNCED: &str = "Synced";
-/// Type of a condition: abnormal while True, absent else.
+/// Condition type: the hub is still working or retrying. It is either True or absent.
 pub const RECONCILING: &str = "Reconciling";
-/// Type of a condition: abnormal while True, absent else.
+/// Condition type: the user must act. It is either True or absent.
 pub const STALLED: &str = "Stalled";
 
-/// What [`evaluate`] goes by.
+/// The inputs of [`evaluate`].
 #[derive(Clone, Debug)]
 pub struct Inputs<'a> {
     /// The repository's generation.
     pub generation: i64,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
-    /// From −1 to 1.
+    /// A random number from −1 to 1.
     pub jitter: f64,
     /// How often the repository is read.
     pub interval: SignedDuration,
-    /// The status as it stands.
+    /// The stored status.
     pub current: &'a RepositoryStatus,
-    /// What decides where and as whom it is read; none if that can't be said.
+    /// The digest of the location and credentials, or `None` if it can't be computed.
     pub spec_digest: Option<Digest>,
-    /// Why the spec can't work.
+    /// The error, if the spec is invalid.
     pub config: Option<(Fault, String)>,
-    /// The Secrets.
+    /// The state of the referenced Secrets.
     pub credentials: Credentials,
-    /// An object that another controller reads the repository by. The hub has none: it passes
-    /// [`Internal::None`], so that the latch holds through an outage.
+    /// The state of an object through which another controller reads the repository. The hub has no such object and
+    /// passes [`Internal::None`], so Ready stays True during an outage.
     pub internal: Internal,
-    /// No attempts are wanted.
+    /// Whether `spec.suspend` is set.
     pub suspended: bool,
-    /// Value of the annotation that asks for an attempt.
+    /// The value of the annotation that requests a sync.
     pub sync_request: Option<&'a str>,
-    /// What was tried in this pass.
+    /// The result of this pass's attempt to read the repository.
     pub attempt: Attempt,
 }
 
-/// State of what the repository is read with.
+/// The state of a repository's credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Credentials {
-    /// None are asked for.
+    /// The spec references no credentials.
     None,
-    /// They can be used.
+    /// The credentials are usable.
     Ready,
-    /// They can't, and why.
+    /// The credentials are unusable, for the given reason.
     NotReady(String),
 }
 
-/// State of an internal repository.
+/// The state of the object through which another controller reads the repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Internal {
-    /// There is none.
+    /// There is no such object.
     None,
-    /// It is in order.
+    /// The object is ready.
     Ready,
-    /// It is not.
+    /// The object is not ready.
     NotReady {
-        /// Its reason.
+        /// The reason that the object reports.
         reason: String,
-        /// Its message.
+        /// The message that the object reports.
         message: String,
-        /// Whether it has given up.
+        /// Whether its controller has stopped retrying.
         stalled: bool,
     },
 }
 
-/// What came of a pass.
+/// The result of an attempt to read the repository.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Attempt {
-    /// Nothing was tried.
+    /// No attempt was made.
     None,
-    /// It could not be read.
+    /// The read failed.
     Failed(Failure),
-    /// It was read.
+    /// The read succeeded.
     Read {
-        /// How many charts it has; none if nothing has changed since the last time.
+        /// A summary of the contents, or `None` if they are unchanged since the last read.
         found: Option<Found>,
-        /// Why its AddonCharts could not all be written.
+        /// The result of writing the AddonCharts.
         catalogue: Result<(), String>,
     },
 }
 
-/// What was read.
+/// A summary of a successful read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
-    /// Charts.
+    /// The number of charts.
     pub charts: usize,
-    /// Entries that were left out.
+    /// Invalid entries that were skipped.
     pub skipped: Skipped,
-    /// Versions that could not be looked at yet.
+    /// Versions whose details have not been fetched yet.
     pub pending: Pending,
 }
 
-/// Most skipped entries that a status names.
+/// Maximum number of skipped entries that a status lists.
 const NAMED: usize = 5;
 
-/// What follows.
+/// The result of [`evaluate`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Decision {
-    /// The whole status.
+    /// The complete new status.
     pub status: RepositoryStatus,
-    /// How long until it has to be looked at again; none until something changes.
+    /// The delay until the next reconcile, or `None` to wait for a change.
     pub requeue_after: Option<SignedDuration>,
 }
 
 impl Inputs<'_> {
-    /// Whether a pass reads the repository: it can, it may, and it is asked for, changed or due.
+    /// Whether this pass should read the repository: a read is possible, and it was requested, is due, or the spec or
+    /// credentials have changed.
     #[must_use]
     pub fn should_attempt(&self) -> bool {
         self.can_attempt()
@@ -175,7 +180,7 @@ impl Inputs<'_> {
         request.is_some() && request != self.current.last_handled_sync_request.as_deref()
     }
 
-    /// Whether the last status was about another spec, or the last attempt about other credentials.
+    /// Whether the spec has changed since the last status, or the credentials since the last attempt.
     fn is_changed(&self) -> bool {
         self.current.observed_generation != Some(self.generation) || self.is_elsewhere()
     }
@@ -189,7 +194,7 @@ impl Inputs<'_> {
         }
     }
 
-    /// Whether the repository was read before, as it is to be read now.
+    /// Whether an earlier read succeeded with the current location and credentials.
     fn was_read(&self) -> bool {
         let last = self.current.fetched_spec_digest.as_deref();
         matches!((&self.spec_digest, last), (Some(digest), Some(last)) if digest.is(last))
@@ -203,7 +208,7 @@ impl Inputs<'_> {
     }
 }
 
-/// See the module. It cannot fail.
+/// Computes a repository's status and the delay until its next reconcile.
 #[must_use]
 pub fn evaluate(inputs: &Inputs<'_>) -> Decision {
     let failures = failures(inputs);
@@ -224,8 +229,8 @@ fn next_sync(status: &RepositoryStatus) -> Option<Timestamp> {
     status.next_sync_time.as_ref().map(|time| time.0)
 }
 
-/// How many attempts in a row have failed. What failed under another spec says nothing about this one, and
-/// AddonCharts that can't be written say nothing about the repository.
+/// Counts consecutive failed reads. A change of the spec or credentials resets the count. Errors from writing
+/// AddonCharts don't count, because the repository didn't cause them.
 fn failures(inputs: &Inputs<'_>) -> i32 {
     let before = if inputs.is_changed() {
         0
@@ -243,13 +248,12 @@ fn failures(inputs: &Inputs<'_>) -> i32 {
     }
 }
 
-/// Times, digests and counts.
+/// Records the attempt's times, digests and counts in the status.
 fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatus) {
     let now = list::time(inputs.now);
     if inputs.attempt == Attempt::None {
         let is_beyond = |next| schedule::is_beyond(inputs.now, next, inputs.interval);
-        // A spec that nothing was tried for yet must not wait for the time that the last one was given, and
-        // nothing for a time that was given under another clock.
+        // Drop the scheduled time if it was set for an older spec, or is too far ahead because the clock changed.
         if inputs.is_changed() || next_sync(status).is_some_and(is_beyond) {
             status.next_sync_time = None;
         }
@@ -283,8 +287,8 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
             }
             match catalogue {
                 Ok(()) => status.last_successful_sync_time = Some(now.clone()),
-                // Soon, but not at once: the status that says so would itself be a reason to look again, and
-                // each look reads the whole repository.
+                // Retry soon, but not immediately: the status update itself triggers a reconcile, and each attempt
+                // reads the whole repository.
                 Err(_) => interval = SHORTEST_INTERVAL,
             }
         }
@@ -298,14 +302,13 @@ fn count(number: usize) -> i32 {
 }
 
 fn requeue_after(inputs: &Inputs<'_>, status: &RepositoryStatus) -> Option<SignedDuration> {
-    // All else waits for a change of the spec or of a Secret, which are watched.
+    // If no attempt is possible, wait for a change of the spec or a Secret. Both are watched.
     let next = inputs.can_attempt().then(|| next_sync(status))?;
     Some(next.map_or(SignedDuration::ZERO, |next| {
         schedule::until(inputs.now, next)
     }))
 }
 
-/// Whether a status was worked out for this generation and its condition of that type is so.
 fn is(condition: Option<&Condition>, status: Status) -> bool {
     condition.is_some_and(|condition| list::status(condition) == status)
 }

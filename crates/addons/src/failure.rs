@@ -1,29 +1,29 @@
-//! Why a repository could not be read, and whether trying again can help.
+//! Errors from reading a repository, classified by whether a retry can help.
 
 use std::time::Duration;
 
-/// What somebody has to fix: trying again does not help by itself. It is tried again all the same, at the
-/// longest distance, so that it recovers without a word.
+/// A problem that the user must fix. The hub still retries at the longest delay, so that the repository recovers by
+/// itself after the fix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// 401, 403, or a token endpoint that refuses.
+    /// The server returned 401 or 403, or the token endpoint rejected the request.
     AuthenticationFailed,
-    /// 404.
+    /// The server returned 404.
     SourceNotFound,
-    /// Any other 4xx but 408, 425 and 429; a redirect that must not be followed.
+    /// The server returned any other 4xx except 408, 425 and 429, or a redirect that is not allowed.
     SourceRejectedRequest,
-    /// The url has no host or no chart's name, or holds credentials.
+    /// The URL has no host or no chart name, or contains credentials.
     InvalidRepositoryUrl,
-    /// A scheme that is neither http, https nor oci.
+    /// The URL's scheme is not http, https or oci.
     UnsupportedRepositoryType,
     /// A Secret has no usable credentials, certificate or key.
     InvalidCredentials,
-    /// The index is larger than what is read of one.
+    /// The index exceeds a size limit.
     IndexTooLarge,
 }
 
 impl Fault {
-    /// The reason in a condition.
+    /// Returns the reason to use in a condition.
     #[must_use]
     pub const fn reason(self) -> &'static str {
         match self {
@@ -38,34 +38,33 @@ impl Fault {
     }
 }
 
-/// A reading that has failed. The message is for people: it says what was asked of which host, what came
-/// back and what to do, and never holds a credential.
+/// A failed read. The message tells the user which request failed, what the server returned and what to do. It never
+/// contains credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// Somebody has to fix something.
+    /// The user must fix something.
     #[error("{message}")]
     Terminal {
-        /// What.
+        /// The kind of problem.
         fault: Fault,
-        /// For people.
+        /// The message for the user.
         message: String,
     },
-    /// It may pass: 408, 425, 429, 5xx, a connection that failed, an answer that makes no sense.
+    /// A retry may succeed: 408, 425, 429, 5xx, a connection error or a malformed response.
     #[error("{message}")]
     Transient {
-        /// For people: the last real cause.
+        /// The message for the user, with the most recent cause.
         message: String,
-        /// How long the server asked us to stay away.
+        /// The delay that the server requested with `Retry-After`.
         retry_after: Option<Duration>,
     },
-    /// What came is not what it was said to be: its digest is another one. It may pass, for one of the two may be newer
-    /// than the other.
+    /// The content doesn't match its expected digest. This may be temporary, because one of the two may be newer.
     #[error("{0}")]
     Mismatch(String),
 }
 
 impl Failure {
-    /// A terminal one.
+    /// Creates a terminal failure.
     #[must_use]
     pub fn terminal(fault: Fault, message: impl Into<String>) -> Self {
         Self::Terminal {
@@ -74,7 +73,7 @@ impl Failure {
         }
     }
 
-    /// One that may pass.
+    /// Creates a transient failure without a retry delay.
     #[must_use]
     pub fn transient(message: impl Into<String>) -> Self {
         Self::Transient {
@@ -83,9 +82,9 @@ impl Failure {
         }
     }
 
-    /// What an answer's status code comes to; none for a code that is no failure.
+    /// Classifies an HTTP status code. Returns `None` for codes below 400.
     ///
-    /// `message` says what was asked, of whom, and what came back.
+    /// `message` should name the request, the host and the response.
     #[must_use]
     pub fn of_status(code: u16, retry_after: Option<Duration>, message: String) -> Option<Self> {
         let fault = match code {
@@ -103,13 +102,13 @@ impl Failure {
         Some(Self::Terminal { fault, message })
     }
 
-    /// Whether what came is not what it was said to be: its digest is another one.
+    /// Whether the content didn't match its expected digest.
     #[must_use]
     pub fn is_mismatch(&self) -> bool {
         matches!(self, Self::Mismatch(_))
     }
 
-    /// What it is, if somebody has to fix something.
+    /// Returns the fault if the failure is terminal.
     #[must_use]
     pub fn fault(&self) -> Option<Fault> {
         match self {
@@ -118,7 +117,7 @@ impl Failure {
         }
     }
 
-    /// How long the server asked us to stay away.
+    /// Returns the delay that the server requested, if any.
     #[must_use]
     pub fn retry_after(&self) -> Option<Duration> {
         match self {

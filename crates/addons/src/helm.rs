@@ -1,12 +1,12 @@
-//! Reading a classic repository: its `index.yaml`, as a stream.
+//! Reads the `index.yaml` of a classic repository as a stream.
 //!
 //! ```text
 //! server ─▶ chunks ─▶ a few at a time ─▶ thread: unpack ─▶ count, hash ─▶ YAML or JSON ─▶ pieces ─▶ Collector
 //! ```
 //!
-//! The document is never in memory as a whole: what is held is a few chunks, the entry that is being read and
-//! what the [`Collector`](crate::catalogue::Collector) keeps. An answer that is no index is a failure that
-//! may pass, never an empty catalogue.
+//! The whole index is never in memory: only a few chunks, the current entry, and the versions that the
+//! [`Collector`](crate::catalogue::Collector) keeps. A response that is not an index is a transient failure, never an
+//! empty catalogue.
 
 mod body;
 mod feed;
@@ -34,14 +34,14 @@ use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
 use crate::source::Source;
 
-/// How much of an index is read.
+/// Limits for reading an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Most bytes of a document, packed and unpacked.
+    /// Maximum size of the index in bytes, both before and after decompression.
     pub bytes: u64,
-    /// Most charts.
+    /// Maximum number of charts.
     pub charts: usize,
-    /// How long to wait before the second try; twice as long before the third.
+    /// The delay before the first retry. It doubles for the second retry.
     pub pause: Duration,
 }
 
@@ -55,43 +55,42 @@ impl Default for Limits {
     }
 }
 
-/// What a server calls the state of a document, to be asked whether that has changed.
+/// HTTP cache validators, used to ask the server whether the index has changed.
 ///
-/// They are about the document alone: when `charts`, `maxVersions` or the versions in use change, read
-/// without them.
+/// They describe only the index. Read without them after `charts`, `maxVersions` or the versions in use change.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Validators {
-    /// `ETag`.
+    /// The `ETag` header.
     pub etag: Option<String>,
-    /// `Last-Modified`.
+    /// The `Last-Modified` header.
     pub last_modified: Option<String>,
 }
 
-/// What a reading came to.
+/// The result of reading an index.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reading {
-    /// The document is the one that the validators are of.
+    /// The index has not changed since the validators were issued.
     Unchanged,
-    /// It was read.
+    /// The index was downloaded and parsed.
     Read {
-        /// What it offers.
+        /// The charts in the index.
         catalogue: Catalogue,
-        /// For the next reading.
+        /// The validators to send with the next read.
         validators: Validators,
-        /// Digest of the unpacked document.
+        /// The digest of the decompressed index.
         digest: Digest,
-        /// Size of the unpacked document.
+        /// The size of the decompressed index.
         bytes: u64,
     },
 }
 
-/// Reads a repository's index, within the source's timeout and with up to three tries. Cancel safe: nothing
-/// goes on when the future is dropped.
+/// Reads a repository's index, with up to three attempts within the source's timeout. Dropping the future stops all
+/// work.
 ///
 /// # Errors
 ///
-/// Terminal by the answer's status, IndexTooLarge beyond the limits; transient for all else, an answer that
-/// is no index among them.
+/// Terminal if the status code is, or with IndexTooLarge if the index exceeds the limits. All other errors are
+/// transient, including a response that is not an index.
 pub async fn read(
     source: &Source,
     in_use: &InUse,
@@ -110,8 +109,7 @@ pub async fn read(
     outcome.await?
 }
 
-/// Where the index of a repository is: `index.yaml` below its url's path, whose query is kept; a url that
-/// names the index already is taken as it is.
+/// Appends `index.yaml` to the path of a repository URL, unless the path already ends with it. Keeps the query.
 #[must_use]
 pub fn index_url(base: &Url) -> Url {
     let path = base.path();
@@ -124,7 +122,7 @@ pub fn index_url(base: &Url) -> Url {
     url
 }
 
-/// What the thread that parses works with.
+/// The inputs of the parser thread.
 #[derive(Clone)]
 struct Job {
     in_use: Arc<InUse>,
@@ -133,7 +131,7 @@ struct Job {
     limits: Limits,
 }
 
-/// What it has found.
+/// The output of the parser thread.
 struct Parsed {
     catalogue: Catalogue,
     digest: Digest,
@@ -159,8 +157,8 @@ fn ask(source: &Source, known: Option<&Validators>) -> Result<Ask, Failure> {
     Ok(ask)
 }
 
-/// One try. The outer failure is one of the way to the server, which is worth another try; the inner one is
-/// what the whole document came to.
+/// Makes one attempt. The outer error is a transport or HTTP error, which may be retried. The inner error is about the
+/// document, and is not retried.
 async fn once(
     http: &Http,
     ask: &Ask,
@@ -214,8 +212,8 @@ fn check(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Hands the body to a thread that parses it. Whatever ends this future, the thread's next read fails and
-/// it ends too.
+/// Streams the body to a parser thread. If this future ends for any reason, the thread's next read fails and the thread
+/// exits.
 async fn parse(
     http: &Http,
     mut answer: Answer,
@@ -235,7 +233,7 @@ async fn parse(
         let over = answer.received() > job.limits.bytes;
         let chunk = chunk.map_or(Chunk::End, Chunk::Bytes);
         let sent = timeout_at(http.deadline(), sender.send(chunk)).await;
-        // A thread that takes no more has come to an end of its own: it says why.
+        // If the send fails, the parser has already stopped. Its result says why.
         if sent.map_err(|_| late())?.is_err() || last {
             break;
         }

@@ -1,13 +1,13 @@
-//! Asking a server over HTTP: whom we trust, where redirects may lead, who gets credentials, what a failure
-//! is called.
+//! The HTTP client for repositories: TLS trust, redirects, credentials and error classification.
 //!
-//! * Redirects are followed by hand, ten at most. One from https to http, to another scheme than these two
-//!   or to a link-local address is refused; at another origin (scheme, host or port differ) the request goes
-//!   on without credentials and without our certificate.
-//! * Link-local addresses are refused as they stand in a url and as they come out of a name's resolution:
-//!   cloud machines serve their own credentials there.
-//! * A proxy is taken from the environment, by the rules of `windlass_cluster::proxy`. It resolves names in our
-//!   place, so behind one only addresses that stand in a url are checked. No cookies.
+//! * The client follows up to ten redirects itself. It rejects a redirect from https to http, to any other scheme, or
+//!   to a link-local address. After a redirect to another origin (scheme, host or port), it sends neither credentials
+//!   nor the client certificate.
+//! * Link-local addresses are rejected both in URLs and in DNS results, because cloud metadata services hand out the
+//!   machine's credentials there.
+//! * Proxies come from the environment, as `windlass_cluster::proxy` describes. A proxy resolves names itself, so only
+//!   literal addresses in URLs are checked when one is used.
+//! * The client stores no cookies.
 
 use std::error::Error;
 use std::fmt;
@@ -32,17 +32,18 @@ use crate::link_local::{LinkLocal, NoLinkLocal};
 use crate::source::{Source, Tls};
 pub use crate::source::{authorization, shown};
 
-/// How many redirects one request follows.
+/// Maximum number of redirects per request.
 pub const MAX_REDIRECTS: usize = 10;
-/// How many times one reading asks for the same thing, while what comes back may pass.
+/// Maximum number of attempts for a request that fails transiently.
 pub const TRIES: u32 = 3;
-/// How long to wait before the second try; twice as long before the third.
+/// The delay before the first retry. It doubles for the second retry.
 pub const PAUSE: Duration = Duration::from_secs(1);
 
 const LONGEST_CONNECT: Duration = Duration::from_secs(10);
 const AGENT: &str = concat!("windlass/", env!("CARGO_PKG_VERSION"));
 
-/// What asks a source's servers during one reading, for as long as the source's timeout from its making.
+/// The HTTP client for one read of a source. All its requests share one deadline: the source's timeout, counted from
+/// the client's creation.
 pub struct Http {
     client: Client,
     foreign: OnceLock<Client>,
@@ -54,21 +55,21 @@ pub struct Http {
     pause: Duration,
 }
 
-/// A request.
+/// An HTTP request.
 #[derive(Clone)]
 pub struct Ask {
     /// GET or HEAD.
     pub method: Method,
-    /// Where.
+    /// The request URL.
     pub url: Url,
-    /// Headers other than Authorization; they go along with a redirect.
+    /// All headers except Authorization. They are also sent after a redirect.
     pub headers: HeaderMap,
-    /// Goes to the origin of `url` and to no other one. [`authorization`] makes one.
+    /// The Authorization header, as built by [`authorization`]. It is sent only to the origin of `url`.
     pub authorization: Option<HeaderValue>,
 }
 
 impl Ask {
-    /// A GET without headers and credentials.
+    /// Creates a GET request without headers or credentials.
     #[must_use]
     pub fn get(url: Url) -> Self {
         Self {
@@ -87,20 +88,20 @@ pub fn same_origin(one: &Url, other: &Url) -> bool {
 }
 
 impl Http {
-    /// A client for one reading of a source; its time runs from now.
+    /// Creates a client for one read of a source. The timeout starts now.
     ///
     /// # Errors
     ///
-    /// InvalidCredentials if a certificate or key can't be used.
+    /// InvalidCredentials if a certificate or key is unusable.
     pub fn new(source: &Source) -> Result<Self, Failure> {
         Self::behind(Proxies::from_env(), source)
     }
 
-    /// The same with proxies that are not the environment's.
+    /// Like [`Self::new`], but uses the given proxies instead of those in the environment.
     ///
     /// # Errors
     ///
-    /// As [`Self::new`].
+    /// The same as [`Self::new`].
     pub fn behind(proxies: Proxies, source: &Source) -> Result<Self, Failure> {
         Ok(Self {
             client: client(&source.tls, &proxies, source.timeout)?,
@@ -114,23 +115,23 @@ impl Http {
         })
     }
 
-    /// The same with another pause before the second try.
+    /// Sets the delay before the first retry.
     #[must_use]
     pub fn with_pause(self, pause: Duration) -> Self {
         Self { pause, ..self }
     }
 
-    /// When the time is up.
+    /// Returns the deadline for all requests.
     #[must_use]
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Asks once and follows redirects. An answer of any status is an answer: see [`Answer::failure`].
+    /// Sends a request once and follows redirects. An error status is returned as `Ok`; check [`Answer::failure`].
     ///
     /// # Errors
     ///
-    /// Terminal if a redirect must not be followed; transient if no answer came.
+    /// Terminal if a redirect is not allowed. Transient if there is no response.
     pub async fn send(&self, ask: &Ask) -> Result<Answer, Failure> {
         let mut url = ask.url.clone();
         for _ in 0..=MAX_REDIRECTS {
@@ -148,12 +149,12 @@ impl Http {
         )))
     }
 
-    /// Does something up to [`TRIES`] times while it fails with what may pass, within the time that is left.
-    /// A server that said how long to stay away is not asked again.
+    /// Runs `attempt` up to [`TRIES`] times while it fails transiently and the deadline allows. Doesn't retry if the
+    /// server sent `Retry-After`.
     ///
     /// # Errors
     ///
-    /// The last failure. If that is only that the time was up, the one before it is reported too.
+    /// The last failure. If the deadline has passed, the message also includes the previous failure.
     pub async fn retrying<T, F, O>(&self, mut attempt: F) -> Result<T, Failure>
     where
         F: FnMut() -> O,
@@ -219,7 +220,7 @@ impl Http {
         }
     }
 
-    /// The client for other origins: it trusts the same authorities and has no certificate of its own.
+    /// Returns the client for other origins. It trusts the same CAs, but has no client certificate.
     fn foreign(&self) -> Result<&Client, Failure> {
         if let Some(client) = self.foreign.get() {
             return Ok(client);
@@ -248,7 +249,7 @@ impl Http {
     }
 }
 
-/// Whether credentials went along.
+/// Whether credentials were sent with a request.
 #[derive(Clone, Copy, Debug)]
 enum Access {
     Anonymous,
@@ -256,7 +257,7 @@ enum Access {
     Withheld,
 }
 
-/// What came back: a status and headers, and a body that is still to be read.
+/// An HTTP response whose body has not been read yet.
 pub struct Answer {
     response: Response,
     access: Access,
@@ -266,7 +267,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The same where what went along says nothing of us: a token that a registry gives to anybody.
+    /// Marks the request as anonymous, for error messages. Use it if the request had only a registry's anonymous token.
     #[must_use]
     pub fn to_stranger(mut self) -> Self {
         if matches!(self.access, Access::Given) {
@@ -275,43 +276,43 @@ impl Answer {
         self
     }
 
-    /// Status code.
+    /// Returns the status code.
     #[must_use]
     pub fn status(&self) -> u16 {
         self.response.status().as_u16()
     }
 
-    /// Headers.
+    /// Returns the response headers.
     #[must_use]
     pub fn headers(&self) -> &HeaderMap {
         self.response.headers()
     }
 
-    /// One header, if it is there and plain text.
+    /// Returns a header's value, if it is present and ASCII text.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers().get(name)?.to_str().ok()
     }
 
-    /// Where it came from at last.
+    /// Returns the final URL, after redirects.
     #[must_use]
     pub fn url(&self) -> &Url {
         self.response.url()
     }
 
-    /// The url for people.
+    /// Returns the final URL in a form that is safe to show in messages.
     #[must_use]
     pub fn shown(&self) -> String {
         shown(self.url())
     }
 
-    /// How many bytes of the body have come.
+    /// Returns the number of body bytes received so far.
     #[must_use]
     pub fn received(&self) -> u64 {
         self.received
     }
 
-    /// What the status comes to; none for 2xx and 304.
+    /// Classifies the status code. Returns `None` for 2xx and 304.
     #[must_use]
     pub fn failure(&self) -> Option<Failure> {
         let status = self.response.status();
@@ -332,11 +333,11 @@ impl Answer {
             .or_else(|| Some(Failure::transient(message)))
     }
 
-    /// The next piece of the body; none at its end.
+    /// Returns the next chunk of the body, or `None` at the end.
     ///
     /// # Errors
     ///
-    /// Transient if the connection breaks or the time is up.
+    /// Transient if the connection breaks or the deadline passes.
     pub async fn chunk(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         match timeout_at(self.deadline, self.response.chunk()).await {
             Ok(Ok(chunk)) => Ok(chunk.map(|chunk| {
@@ -358,11 +359,11 @@ impl Answer {
         }
     }
 
-    /// The whole body.
+    /// Reads the whole body.
     ///
     /// # Errors
     ///
-    /// As [`Answer::chunk`]; transient also if the body has more than `most` bytes.
+    /// The same as [`Answer::chunk`]. Also transient if the body is larger than `most` bytes.
     pub async fn whole(mut self, most: usize) -> Result<Vec<u8>, Failure> {
         let mut body = Vec::new();
         while let Some(chunk) = self.chunk().await? {
@@ -409,7 +410,7 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// How long a server asks us to stay away: seconds, or an HTTP date.
+/// Parses the `Retry-After` header, which holds either seconds or an HTTP date.
 #[must_use]
 pub fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
@@ -420,7 +421,7 @@ pub fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
     Some(Duration::try_from(until.duration_since(now)).unwrap_or_default())
 }
 
-/// Where an answer sends us; none if it is to be taken as it is.
+/// Returns the target of a redirect, or `None` if the response is not a redirect.
 fn redirect_of(response: &Response, from: &Url) -> Result<Option<Url>, Failure> {
     if !matches!(response.status().as_u16(), 301 | 302 | 303 | 307 | 308) {
         return Ok(None);
@@ -446,18 +447,18 @@ fn redirect_of(response: &Response, from: &Url) -> Result<Option<Url>, Failure> 
         );
         return Err(Failure::terminal(Fault::SourceRejectedRequest, message));
     }
-    // What a server writes into its redirect is nobody's credentials.
+    // Never use credentials that come from a redirect.
     let _ = next.set_username("");
     let _ = next.set_password(None);
     Ok(Some(next))
 }
 
 fn client(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<Client, Failure> {
-    // reqwest panics where none is installed; where one is, this changes nothing.
+    // reqwest panics without a crypto provider. Installing one twice is harmless.
     clock::install_crypto();
     let built = builder(tls, proxies, timeout)?.build();
     let built = match built {
-        // An image without authorities of its own can still ask over plain HTTP: then nobody is trusted.
+        // Plain HTTP should work in an image without CA certificates, so fall back to an empty trust store.
         Err(error) if tls.ca.is_none() => {
             tracing::warn!("the system's certificates can't be used: {}", cause(&error));
             builder(tls, proxies, timeout)?.tls_certs_only([]).build()
@@ -475,7 +476,7 @@ fn builder(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<ClientBuil
         Failure::terminal(Fault::InvalidCredentials, message)
     };
     let proxies = proxies.clone();
-    // What is wrong with a proxy has been said before a request is sent.
+    // `Http::ask` reports an invalid proxy before it sends a request, so the error can be ignored here.
     let proxy = Proxy::custom(move |url| proxy_of(&proxies, url).ok().flatten());
     let mut builder = Client::builder()
         .user_agent(AGENT)
@@ -498,7 +499,7 @@ fn builder(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<ClientBuil
     Ok(builder)
 }
 
-/// The proxy that leads to a url. An error names the variable at fault.
+/// Returns the proxy for a URL. An error names the invalid environment variable.
 fn proxy_of(proxies: &Proxies, url: &Url) -> Result<Option<String>, String> {
     let host = url.host_str().unwrap_or_default();
     match proxies.of(url.scheme(), host, url.port())? {
@@ -523,7 +524,7 @@ fn unreachable(url: &Url, error: &reqwest::Error) -> Failure {
     Failure::transient(format!("{shown} can't be reached: {why}"))
 }
 
-/// The innermost error that says something: what is around it only says that something went wrong.
+/// Returns the innermost non-empty error message. The outer errors are too generic to help.
 #[must_use]
 pub fn cause(error: &(dyn Error + 'static)) -> String {
     let texts = chain(error).map(ToString::to_string);

@@ -1,19 +1,19 @@
-//! Link-local addresses, at which cloud machines serve their own credentials.
+//! Blocks link-local addresses, where cloud metadata services hand out the machine's credentials.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use url::{Host, Url};
 
-/// A host is, or resolves to, nothing but link-local addresses.
+/// The host is a link-local address, or resolves only to such addresses.
 #[derive(Debug, thiserror::Error)]
 #[error("its host has a link-local address, which the hub does not contact")]
 pub(crate) struct LinkLocal;
 
-/// Where one cloud has its metadata although it is no link-local address.
+/// The IPv6 address of the AWS metadata service. It is not link-local, but is blocked too.
 const METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
 
-/// Whether a url's host is written as a link-local address.
+/// Whether a URL's host is a literal link-local address.
 #[must_use]
 pub fn is_link_local(url: &Url) -> bool {
     match url.host() {
@@ -37,7 +37,7 @@ fn mapped(address: Ipv6Addr) -> Option<IpAddr> {
     address.to_ipv4_mapped().map(IpAddr::V4)
 }
 
-/// Resolves names as the system does, without the link-local addresses among what it finds.
+/// The system resolver, with link-local addresses removed from its results.
 pub(crate) struct NoLinkLocal;
 
 impl Resolve for NoLinkLocal {
@@ -60,7 +60,7 @@ mod tests {
 
     #[tokio::test]
     async fn names_that_lead_to_link_local_addresses_are_refused() {
-        // The system's resolver takes an address for a name.
+        // The system resolver accepts IP addresses as names.
         let rows = [
             ("127.0.0.1", true),
             ("169.253.255.255", true),

@@ -1,25 +1,28 @@
-//! What Helm prints, taken apart: what is placed, and what is left out.
+//! Parses the output of `helm template`, and decides which objects to place.
 //!
-//! | in the render | what becomes of it |
+//! | in the output | what happens |
 //! |---|---|
-//! | an object | is placed |
-//! | a list | its items are |
-//! | an empty document, notes | nothing: Helm prints no notes here |
-//! | a CRD in `crds/` | is placed, like any other object. The hook `crd-install` of charts for Helm 2 is not: Helm prints nothing of it |
-//! | a hook for tests | is left out without a word |
-//! | any other hook | is left out, and told: a hook is a step of one client's install or upgrade, with an order, waiting and deletion of its own; a placement has no such steps, and a Job that is placed for good is not what the chart means |
-//! | `helm.sh/resource-policy: keep` | nothing: an annotation like others. What a removed placement keeps is said by its delete strategy, and by `windlass.dev/allow-cascade` for Namespaces and CRDs |
-//! | the release's own Namespace | is left out and handed to the caller, who places that namespace anyway: its labels may be meant (pod security) |
-//! | any other Namespace | is placed |
-//! | an object without a name, or with generateName | an error: a placement needs to know which object it is |
+//! | an object | placed |
+//! | a list | its items are placed |
+//! | an empty document | ignored. Helm prints no notes here |
+//! | a CRD in `crds/` | placed like any other object. `crd-install` hooks of Helm 2 charts are not, because Helm doesn't print them |
+//! | a test hook | skipped silently |
+//! | any other hook | skipped and reported. A hook is a step of one install or upgrade, with its own order, waits and deletion. A placement has no such steps, and the chart doesn't intend a permanent Job |
+//! | `helm.sh/resource-policy: keep` | no effect. The placement's delete strategy decides what is kept, and so does `windlass.dev/allow-cascade` for Namespaces and CRDs |
+//! | the release's own Namespace | returned separately. The caller places that namespace anyway, and may need its labels (for example, for pod security) |
+//! | any other Namespace | placed |
+//! | an object without a name, or with only generateName | an error, because a placement identifies objects by name |
 //!
-//! **Scope.** A chart need not say in which namespace its objects are; Helm asks the cluster. Here there are
-//! many, so a kind lives in a namespace or not by the first of these that knows: the kinds that every cluster
-//! has; the CRDs of this render; the caller (the hub's discovery). Of a kind that none knows it is assumed
-//! that it lives in a namespace, as most do: a chart's `Certificate` is placed although cert-manager's CRDs
-//! are on the members only. Such kinds are reported ([`Content::assumed`]); where that is wrong (a
-//! `ClusterIssuer`), the member says so, and the CRD on the hub fixes it. A namespaced object without
-//! namespace gets the release's; a namespace of a cluster-scoped one is dropped, as Helm does.
+//! **Scope.** A chart may omit the namespace of its objects. Helm then asks the cluster whether a kind is namespaced,
+//! but here there are many clusters. So the scope comes from the first source that knows the kind: the built-in kinds,
+//! the CRDs in this render, or the caller (the hub's discovery).
+//!
+//! An unknown kind is assumed to be namespaced, as most kinds are. This way, a chart's `Certificate` is placed even if
+//! only the members have cert-manager's CRDs. Such kinds are listed in [`Content::assumed`]. If the assumption is wrong
+//! (as for a `ClusterIssuer`), the member reports an error, and installing the CRD on the hub fixes it.
+//!
+//! As in Helm, a namespaced object without a namespace gets the release's, and a cluster-scoped object's namespace is
+//! dropped.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -32,29 +35,29 @@ use windlass_render::{ObjectId, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 
-/// Annotation that makes a hook.
+/// The annotation that marks an object as a Helm hook.
 const HOOK: &str = "helm.sh/hook";
-/// Hooks that are no part of what a chart installs.
+/// Hook events that only `helm test` runs.
 const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
 
-/// Where objects of a kind live.
+/// The scope of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KindScope {
-    /// In no namespace.
+    /// The kind is cluster-scoped.
     Cluster,
-    /// In one.
+    /// The kind is namespaced.
     Namespaced,
 }
 
-/// What the caller knows of a kind, by group and kind; none if nothing.
+/// Looks up a scope by group and kind. Returns `None` for an unknown kind.
 pub type ScopeOf<'a> = dyn Fn(&str, &str) -> Option<KindScope> + Send + Sync + 'a;
 
-/// What a cluster knows of kinds.
+/// The scopes of the kinds that a cluster serves.
 #[derive(Clone, Debug, Default)]
 pub struct Scopes(HashMap<(String, String), KindScope>);
 
 impl Scopes {
-    /// Of the kinds that a cluster has.
+    /// Builds the table from a cluster's discovery results.
     #[must_use]
     pub fn of(kinds: Vec<KnownKind>) -> Self {
         let kinds = kinds.into_iter().map(|known| {
@@ -68,38 +71,38 @@ impl Scopes {
         Self(kinds.collect())
     }
 
-    /// Where objects of a kind live; none if the cluster does not know it.
+    /// Returns the scope of a kind, or `None` if the cluster doesn't serve it.
     #[must_use]
     pub fn get(&self, group: &str, kind: &str) -> Option<KindScope> {
         self.0.get(&(group.to_owned(), kind.to_owned())).copied()
     }
 }
 
-/// What a render holds. See the module.
+/// The objects of a render, split into those to place and those that are left out.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Content {
-    /// What is placed, in Helm's order. Each has apiVersion, kind, name, and a namespace exactly where it
-    /// lives in one.
+    /// The objects to place, in Helm's order. Each has an apiVersion, a kind and a name. It has a namespace if and only
+    /// if its kind is namespaced.
     pub objects: Vec<Value>,
-    /// The release's own Namespace, if the chart makes it.
+    /// The release's own Namespace, if the chart renders it.
     pub namespace: Option<Value>,
-    /// Hooks that are left out, as `Kind/name (events)`.
+    /// Skipped hooks, as `Kind/name (events)`.
     pub skipped_hooks: Vec<String>,
-    /// Kinds of which nobody knew where they live, as `Kind.group`: assumed to live in a namespace.
+    /// Unknown kinds that are assumed to be namespaced, as `Kind.group`.
     pub assumed: Vec<String>,
 }
 
-/// A document of a render, and which template it came from.
+/// A rendered object and the template that produced it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Document {
     source: String,
     object: Map<String, Value>,
 }
 
-/// Reads what `helm template` prints.
+/// Parses the output of `helm template`.
 ///
 /// # Errors
-/// For what is no YAML, or no object; the template is named.
+/// If a document is not valid YAML or not an object. The error names the template.
 pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
     let text = std::str::from_utf8(output)
         .map_err(|_| rejected("the rendered chart is not UTF-8 text".to_owned()))?;
@@ -135,10 +138,10 @@ fn source(chunk: &str) -> &str {
 }
 
 impl Content {
-    /// Sorts documents out; `namespace` is the release's.
+    /// Classifies the documents of a render. `namespace` is the release's namespace.
     ///
     /// # Errors
-    /// For an object without identity; the template is named.
+    /// If an object has no apiVersion, kind or name. The error names the template.
     pub fn of(
         documents: Vec<Document>,
         namespace: &str,
@@ -187,7 +190,7 @@ impl Content {
         Ok(content)
     }
 
-    /// How many objects of each kind there are.
+    /// Counts the objects by kind.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<String, i32> {
         let mut counts = BTreeMap::new();
@@ -200,7 +203,7 @@ impl Content {
     }
 }
 
-/// Where kinds live whose CRDs are in the render itself.
+/// Returns the scopes of the kinds that the render's own CRDs define.
 fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
     let kinds = documents.iter().filter_map(|document| {
         let text = |map: &Map<String, Value>, key: &str| {
@@ -268,7 +271,7 @@ fn identify(object: &Value) -> Result<(), String> {
 
 fn settle(object: &mut Value, scope: KindScope, release: &str) {
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
-    // It has a name, so there is one.
+    // The object has a name, so it has metadata.
     let Some(metadata) = metadata else { return };
     let has_one = metadata
         .get("namespace")

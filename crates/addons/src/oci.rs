@@ -1,34 +1,36 @@
-//! Reading an OCI registry: which versions of a chart it has, and what they are.
+//! Reads chart versions and their metadata from an OCI registry.
 //!
-//! A client of our own on [`crate::http`]: the crate `oci-client` (0.18) builds its HTTP client itself, so
-//! that neither our rules for redirects and client certificates nor a bound on a body apply; it sends
-//! credentials to whichever realm the server names, drops `Retry-After`, and does not follow `Link`.
+//! This client is built on [`crate::http`]. The crate `oci-client` (0.18) creates its own HTTP client, so our rules for
+//! redirects, client certificates and body sizes would not apply. It also sends credentials to any realm that the
+//! server names, drops `Retry-After`, and doesn't follow `Link` headers.
 //!
-//! **What is read.** The one chart that the url names, or each of `charts` below it. A chart that is missing
-//! ends the reading with SourceNotFound, which names the first missing one of the list: what was known of
-//! the others stands as it was.
+//! **Charts.** A read covers the chart in the URL, or each of `charts` below the URL. A missing chart fails the whole
+//! read with SourceNotFound, which names the first missing one. The data of the other charts stays unchanged.
 //!
-//! **As whom.** `GET /v2/` tells what the registry asks for. The credentials come first; if they are refused
-//! (401, 403, or by the token endpoint) it is tried once anonymously, for expired credentials are no reason
-//! to do without a public chart; AuthenticationFailed names both refusals. A token that is refused later is
-//! exchanged once more per request. A token of the user's own is sent as it is, and never exchanged.
-//! Since every reading asks for the list and for manifests, what it finds is what may really be pulled.
+//! **Authentication.** `GET /v2/` returns the registry's challenge. The client tries the credentials first. If the
+//! registry (401, 403) or its token endpoint rejects them, the client tries once anonymously, so that expired
+//! credentials don't block a public chart. If both fail, AuthenticationFailed reports both errors. A token that is
+//! rejected later is renewed once per request. A token from the user's Secret is sent as is, and never exchanged. Every
+//! read requests both tags and manifests, so a successful read proves that the chart can be pulled.
 //!
-//! **Who is trusted.** The registry gets the credentials, and whichever token endpoint it names in its own
-//! challenge (see [`challenge::realm`] for those that are never asked). Hosts that an answer redirects to
-//! get neither credentials nor a say in who does. A list of tags goes on only at the same origin.
+//! **Trust.** Credentials are sent to the registry and to the token endpoint in the registry's own challenge, unless
+//! [`challenge::realm`] rejects that endpoint. A redirect target gets no credentials, and its challenges are ignored.
+//! Pagination links must stay on the same origin.
 //!
-//! **Which tags.** Those that are whole versions; `_` stands for `+`. Where the chart there says that it has another version,
-//! the tag is one more name, and is left out. Signatures, attestations and
-//! lists of referrers are no versions and not counted; everything else that is no version (`latest`) is
-//! counted as skipped.
+//! **Tags.** A tag is a version if it is a full semantic version, with `_` in place of `+`. If the chart's own version
+//! differs from the tag, the tag is an alias and is skipped. Signatures, attestations and referrer lists are ignored.
+//! All other tags, such as `latest`, are counted as skipped.
 //!
-//! **How often a tag is looked at.** A version that is new, was pending or has come back: its manifest and
-//! its Chart.yaml. One that is in use, and the [`Limits::watched`] newest: its digest in each reading, and the
-//! rest if that has changed, for a tag may move. All others: not again, unless the reading is forced, which
-//! the caller says by giving nothing as known. A registry that counts pulls (`ratelimit-limit`) is only asked for
-//! the digests of these others, which costs none. One that has had enough (429) is left alone for as long as it
-//! says, whichever source asks.
+//! **Requests per tag.**
+//!
+//! * For a version that is new, pending or back after removal, the client fetches the manifest and Chart.yaml.
+//! * For versions in use and the [`Limits::watched`] newest ones, every read checks the digest, because a tag can move.
+//!   The client fetches the rest only if the digest has changed.
+//! * Other known versions are not requested again, unless the caller forces that by passing empty [`KnownTags`].
+//!
+//! **Rate limits.** If a registry counts pulls (`ratelimit-limit`), the client requests only the digests of versions
+//! that are neither in use nor among the newest. That costs no pull. After a 429, no source contacts the registry until
+//! the requested delay has passed.
 
 pub mod challenge;
 mod chart;
@@ -56,24 +58,24 @@ use crate::failure::{Failure, Fault};
 use crate::http::{self, Http};
 use crate::source::{Source, is_repository_name};
 
-/// Bounds of a reading.
+/// Limits for reading a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Most bytes of one page of tags.
+    /// Maximum size of one page of tags, in bytes.
     pub page_bytes: usize,
-    /// Most pages of one chart's tags.
+    /// Maximum number of tag pages per chart.
     pub pages: usize,
-    /// Most tags of one chart.
+    /// Maximum number of tags per chart.
     pub tags: usize,
-    /// Most bytes of a manifest.
+    /// Maximum size of a manifest, in bytes.
     pub manifest_bytes: usize,
-    /// Most bytes of a Chart.yaml as JSON; of a larger one nothing is read.
+    /// Maximum size of Chart.yaml as JSON, in bytes. A larger one is ignored.
     pub config_bytes: usize,
-    /// Most versions that are looked at anew in one reading; what is left is pending until the next one.
+    /// Maximum number of versions fetched in one read. The rest stay pending until the next read.
     pub manifests: usize,
-    /// How many of the newest versions are looked at each time.
+    /// The number of newest versions whose digests every read checks.
     pub watched: usize,
-    /// How long to wait before a list is asked for again.
+    /// The delay before the first retry of a request.
     pub pause: Duration,
 }
 
@@ -92,12 +94,12 @@ impl Default for Limits {
     }
 }
 
-/// What is known of a chart from before: what its AddonChart holds.
+/// The data from a chart's previous read, as stored in its AddonChart.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Known {
-    /// What it says of itself.
+    /// The chart's description.
     pub description: Option<String>,
-    /// Its versions.
+    /// The recorded versions.
     pub versions: Vec<ChartVersion>,
 }
 
@@ -110,29 +112,29 @@ impl From<&ChartSpec> for Known {
     }
 }
 
-/// What is known from before, by name of the chart. Empty for a forced reading, and where the source was
-/// another one then: the same tags mean something else at another url.
+/// The data from the previous read, by chart name. Leave it empty to force a full read, and after the source has
+/// changed: the same tag at another URL may be a different chart.
 pub type KnownTags = BTreeMap<String, Known>;
 
-/// What a reading has found.
+/// The result of reading a registry.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Reading {
-    /// The charts.
+    /// The charts and their versions.
     pub catalogue: Catalogue,
-    /// How many versions could not be looked at; the next reading tries again.
+    /// The number of versions whose details were not fetched. The next read retries them.
     pub pending: usize,
-    /// Why the last one of them could not, if it was asked for at all.
+    /// The last error, if a request for a pending version failed.
     pub cause: Option<Failure>,
 }
 
-/// Reads a registry. One answer of another kind to one tag keeps nothing from being read: that version is
-/// [pending](Reading::pending), or stays as it is known.
+/// Reads a registry. An error for a single tag doesn't fail the read, unless it is an authentication error. That
+/// version becomes [pending](Reading::pending), or keeps its known data.
 ///
 /// # Errors
 ///
-/// Terminal: InvalidRepositoryURL, before anything is asked; AuthenticationFailed, also if one manifest is
-/// refused; SourceNotFound and SourceRejectedRequest as the registry says; IndexTooLarge for a list past its
-/// bounds. Transient: everything else that keeps a list of tags from being read.
+/// Terminal: InvalidRepositoryURL, before any request is sent; AuthenticationFailed, even for a single manifest;
+/// SourceNotFound and SourceRejectedRequest, depending on the response; IndexTooLarge if a tag list exceeds the limits.
+/// Any other failure to list the tags is transient.
 pub async fn read(
     source: &Source,
     in_use: &InUse,
@@ -147,7 +149,7 @@ pub async fn read(
         http: &http,
         limits,
         max_versions: source.max_versions,
-        // The last quarter is for what is under way.
+        // Reserve the last quarter of the timeout for requests in flight.
         until: http.deadline() - source.timeout / 4,
         url: &source.url,
         asked: AtomicUsize::new(0),
@@ -155,7 +157,7 @@ pub async fn read(
         counts_pulls: AtomicBool::new(false),
     };
     let nothing = Known::default();
-    // Collected first: a stream over closures that borrow is not Send in the compiler's eyes.
+    // Collect the futures first: the compiler can't prove that a stream over borrowing closures is Send.
     let mut readings = Vec::with_capacity(names.len());
     for (chart, path) in &names {
         let known = known.get(chart).unwrap_or(&nothing);
@@ -183,7 +185,7 @@ pub async fn read(
     Ok(reading)
 }
 
-/// What one reading shares between its charts.
+/// The state that all charts of one read share.
 struct Pass<'a> {
     http: &'a Http,
     limits: &'a Limits,
@@ -196,25 +198,24 @@ struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Whether there is time, and the registry bears it.
+    /// Whether there is time for another request, and the registry has not returned 429.
     fn may_watch(&self) -> bool {
         !self.stopped.load(Ordering::Relaxed) && clock::monotonic() < self.until
     }
 
-    /// Whether one more version may be inspected. Versions that are only watched don't count. Otherwise a chart
-    /// with many of them could starve the new versions of another chart.
+    /// Whether one more version may be fetched. Digest checks of watched versions don't count towards the limit.
+    /// Otherwise, a chart with many of them could starve the new versions of another chart.
     fn may_inspect(&self) -> bool {
         self.may_watch() && self.asked.fetch_add(1, Ordering::Relaxed) < self.limits.manifests
     }
 
-    /// The registry has asked to be left alone, by this source and all others.
+    /// Stops requests to the registry after a 429, for this source and all others.
     fn stop(&self, retry_after: Option<Duration>) {
         self.stopped.store(true, Ordering::Relaxed);
         held::hold(self.url, retry_after);
     }
 
-    /// Whether the registry allows so many manifests in so many hours, as Docker Hub does. Those that nobody needs yet
-    /// are not asked for then.
+    /// Whether the registry limits manifest pulls, as Docker Hub does. If so, only needed manifests are fetched.
     fn counts_pulls(&self) -> bool {
         self.counts_pulls.load(Ordering::Relaxed)
     }
@@ -224,11 +225,11 @@ impl Pass<'_> {
     }
 }
 
-/// The charts of a source and where they are, each as name and repository.
+/// Returns the name and the registry repository of each chart of a source.
 ///
 /// # Errors
 ///
-/// InvalidRepositoryURL if the url or `charts` hold what no registry can have.
+/// InvalidRepositoryURL if the URL or `charts` doesn't form a valid repository name.
 pub fn repositories(source: &Source) -> Result<Vec<(String, String)>, Failure> {
     let invalid = |message: String| Failure::terminal(Fault::InvalidRepositoryUrl, message);
     let base = source.url.path().trim_matches('/');

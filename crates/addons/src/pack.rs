@@ -1,15 +1,16 @@
-//! Objects packed into envelopes. Pure.
+//! Packs rendered objects into envelopes. This module is pure.
 //!
-//! Cluster-scoped objects go into ClusterResourceEnvelopes, the others into ResourceEnvelopes of their namespace. Objects
-//! for a reserved namespace, which no placement selects, go into ClusterResourceEnvelopes, too. Where one would be
-//! larger than 800 KiB, or hold more than 50 objects, its objects are divided by a digest of what they are called:
-//! those with a 0 as its first bit stay, the others go into another one; and each of the two by the second bit again,
-//! if need be. So an object that comes, goes or grows moves others only where an envelope has to be divided or no
-//! longer has to: what is rolled out anew stays small.
+//! Namespaced objects go into ResourceEnvelopes in their namespace. Cluster-scoped objects go into
+//! ClusterResourceEnvelopes, and so do objects for reserved namespaces, which no placement selects.
 //!
-//! The envelope of an Addon `web` is `web-0`; the one that is divided off it by the first bit is `web-1`, by
-//! the second `web-2` (off `web-1`: `web-3`), and so on. No two Addons can come to the same name: what stands
-//! behind the last hyphen is always the number.
+//! An envelope that would exceed 800 KiB or 50 objects is split by a hash of each object's group, kind and name.
+//! Objects whose first bit is 0 stay, and the others move to a new envelope. If needed, each half is split again by the
+//! next bit. So adding, removing or resizing an object moves other objects only when an envelope is split or merged,
+//! which keeps rollouts small.
+//!
+//! The first envelope of the Addon `web` is `web-0`. Splitting it by the first bit creates `web-1`. Splitting by the
+//! second bit creates `web-2` from `web-0`, and `web-3` from `web-1`. Names of different Addons can't collide, because
+//! the part after the last hyphen is always the number.
 
 use std::collections::BTreeMap;
 
@@ -25,45 +26,45 @@ use windlass_status::Digest;
 
 use crate::render_error::{RenderError, RenderFault};
 
-/// Largest envelope, as compact JSON, in bytes.
+/// Maximum size of an envelope as compact JSON, in bytes.
 pub const LARGEST: usize = 800 * 1024;
-/// Most objects in one envelope.
+/// Maximum number of objects in one envelope.
 pub const MOST: usize = 50;
-/// What everything but `data` may take of [`LARGEST`].
+/// The part of [`LARGEST`] that is reserved for fields other than `data`.
 const FRAME: usize = 4 * 1024;
-/// Longest name of an envelope: it becomes the value of a label.
+/// Maximum length of an envelope's name, which is used as a label value.
 const LONGEST_NAME: usize = 63;
-/// What a hyphen and a number of 32 bits take of it.
+/// The length of the name's suffix: a hyphen and a 32-bit number.
 const NUMBER: usize = 11;
-/// How often an envelope can be divided.
+/// Maximum number of times that an envelope can be split.
 const BITS: u32 = 32;
-/// Longest key that is taken from a name as it is.
+/// Maximum length of a key. Longer keys are truncated and get a hash suffix.
 const LONGEST_KEY: usize = 200;
 
-/// An envelope.
+/// A ResourceEnvelope or ClusterResourceEnvelope with some of the objects of a render.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Envelope {
-    /// Namespace of a ResourceEnvelope; none for a ClusterResourceEnvelope.
+    /// The namespace of a ResourceEnvelope, or `None` for a ClusterResourceEnvelope.
     pub namespace: Option<String>,
-    /// Name.
+    /// The Addon's name, shortened if needed, followed by a hyphen and a number.
     pub name: String,
-    /// The objects. Keys are made of letters, digits, `.`, `-` and `_`.
+    /// The objects by key. Keys consist of letters, digits, `.`, `-` and `_`.
     pub data: BTreeMap<String, Value>,
 }
 
-/// What all envelopes of a render carry.
+/// The metadata that all envelopes of a render share.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Mark {
-    /// Name of the Addon.
+    /// The name of the Addon.
     pub addon: String,
-    /// Digest of what the render depends on.
+    /// The digest of the render's inputs.
     pub render: Digest,
-    /// The Addon.
+    /// The owner reference to the Addon.
     pub owner: OwnerReference,
 }
 
 impl Envelope {
-    /// Its kind.
+    /// Returns the envelope's Kubernetes kind.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
         match self.namespace {
@@ -72,7 +73,7 @@ impl Envelope {
         }
     }
 
-    /// The object to write; `parts` is how many envelopes the render has in all.
+    /// Builds the object to write. `parts` is the total number of envelopes in the render.
     #[must_use]
     pub fn object(&self, mark: &Mark, parts: usize) -> Value {
         let mut object = self.bare();
@@ -92,7 +93,7 @@ impl Envelope {
         object
     }
 
-    /// As a placement has it once the hub vouches for it.
+    /// Builds the envelope as a placement sees it, with the annotation that marks it as rendered by the hub.
     fn bare(&self) -> Value {
         let data: Map<_, _> = self.data.clone().into_iter().collect();
         json!({
@@ -106,13 +107,13 @@ impl Envelope {
     }
 }
 
-/// What the hub refuses to place, besides what no envelope may hold.
+/// The hub's restrictions on what an Addon may place, in addition to the rules for all envelopes.
 pub struct Rules<'a> {
-    /// Why an object is refused, if it is.
+    /// Returns the reason if an object must be rejected.
     pub refuses: &'a dyn Fn(&Value) -> Option<String>,
-    /// Whether nothing is placed into a namespace, besides the reserved ones.
+    /// Whether a namespace is reserved, in addition to those that always are.
     pub is_reserved: &'a dyn Fn(&str) -> bool,
-    /// Reserved namespaces that the Addon may write to all the same.
+    /// Reserved namespaces that this Addon is allowed to write to.
     pub permitted: &'a [String],
 }
 
@@ -126,11 +127,12 @@ impl Rules<'_> {
     }
 }
 
-/// Packs the objects of a render of the Addon of that name. The same objects come to the same envelopes,
-/// whatever order they are in. Those of the cluster come first, then namespace by namespace.
+/// Packs an Addon's objects into envelopes. The result doesn't depend on the order of the objects.
+/// ClusterResourceEnvelopes come first, then ResourceEnvelopes by namespace.
 ///
 /// # Errors
-/// For an object that can't be placed, is there twice in different forms, or is larger than an envelope: it is named.
+/// If an object can't be placed, appears twice with different content, or is too large for an envelope. The error names
+/// the object.
 pub fn pack(
     addon: &str,
     objects: Vec<Value>,
@@ -153,7 +155,7 @@ pub fn pack(
             items.insert(item.key.clone(), item);
             continue;
         };
-        // Charts share CRDs with their subcharts. Of different ones, Helm installs the first.
+        // Charts often repeat the CRDs of their subcharts. If the copies differ, Helm installs the first.
         if !is_crd && first.object != item.object {
             return Err(RenderError::new(
                 RenderFault::ObjectRejected,
@@ -182,7 +184,7 @@ pub fn pack(
     Ok(envelopes)
 }
 
-/// The value of [`labels::ADDON`] for an Addon: its name, cut if it is too long for a label.
+/// Returns the value of [`labels::ADDON`]: the Addon's name, shortened if it is too long for a label.
 #[must_use]
 pub fn addon_label(addon: &str) -> String {
     shortened(addon, LONGEST_NAME)
@@ -196,7 +198,7 @@ struct Item {
 }
 
 impl Item {
-    /// All but the object itself.
+    /// Computes all fields except `object`, which the caller sets.
     fn of(object: &Value, id: &ObjectId<'_>, is_reserved: bool) -> Result<Self, RenderError> {
         let key = key(id, id.namespace.filter(|_| is_reserved));
         let size = stored_size(object) + key.len() + "\"\":,".len();
@@ -220,7 +222,8 @@ impl Item {
     }
 }
 
-/// The leaves that items come to, each with its number: the bits that all of it share, the first bit lowest.
+/// Splits the items recursively until each group fits in an envelope. A group's number consists of the hash bits that
+/// its items share, with the first bit as the lowest.
 fn divide(
     items: Vec<Item>,
     depth: u32,
@@ -263,12 +266,11 @@ fn refusal(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {
     ))
 }
 
-/// Opens the envelopes as it will be done for the clusters, so that there is one place that knows what may
-/// be in them.
+/// Validates the envelopes with the code that opens them for delivery, so that the rules exist in only one place.
 fn check(envelopes: &[Envelope], rules: &Rules<'_>) -> Result<(), RenderError> {
     let objects = envelopes.iter().map(Envelope::bare).collect();
     let opened = open(objects, rules.refuses);
-    // An Addon is placed as a whole, or not at all.
+    // One rejected object fails the whole Addon.
     let refused = opened.parts.into_iter().filter_map(|part| part.refused);
     let problems: Vec<String> = opened.problems.into_iter().chain(refused).collect();
     let Some(first) = problems.first() else {
@@ -282,15 +284,15 @@ fn check(envelopes: &[Envelope], rules: &Rules<'_>) -> Result<(), RenderError> {
     Err(RenderError::new(RenderFault::ObjectRejected, what))
 }
 
-/// `kind.group_name`, or `kind_name` in the core group; with a namespace `kind.group_namespace_name`. No kind, group or
-/// namespace holds an underscore.
+/// Builds an object's key: `kind.group_name`, or `kind_name` in the core group, or `kind.group_namespace_name` if a
+/// namespace is given. This is unambiguous, because kinds, groups and namespaces contain no underscores.
 fn key(id: &ObjectId<'_>, namespace: Option<&str>) -> String {
     let kind = id.kind.to_lowercase();
     let dot = if id.group.is_empty() { "" } else { "." };
     let namespace = namespace.map(|name| format!("{name}_")).unwrap_or_default();
     let whole = format!("{kind}{dot}{}_{namespace}{}", id.group, id.name);
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
-    // Roles may be called `system:this`.
+    // Names can contain other characters, as in the Role `system:reader`.
     if id.name.chars().all(plain) && whole.len() <= LONGEST_KEY {
         return whole;
     }
@@ -306,7 +308,7 @@ fn base(addon: &str) -> String {
     shortened(addon, LONGEST_NAME - NUMBER)
 }
 
-/// A name that fits, and is another one for another name.
+/// Truncates a long name and appends its hash, so that different names stay different.
 fn shortened(name: &str, longest: usize) -> String {
     if name.len() <= longest {
         return name.to_owned();
@@ -318,7 +320,7 @@ fn shortened(name: &str, longest: usize) -> String {
 
 fn short_digest(text: &str) -> u32 {
     let digest = Digest::of_bytes(text.as_bytes()).to_string();
-    // The first 8 of 64 hexadecimal digits.
+    // The first 8 hexadecimal digits are 32 bits.
     let digits = digest.get(..8).unwrap_or_default();
     u32::from_str_radix(digits, 16).unwrap_or_default()
 }

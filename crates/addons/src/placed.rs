@@ -1,19 +1,19 @@
-//! What an Addon's status says: one pure function from what happened to the whole of it.
+//! Computes the status of an Addon with a pure function.
 //!
-//! | what happened | Rendered | Ready | abnormal |
+//! | outcome | Rendered | Ready | abnormal condition |
 //! |---|---|---|---|
-//! | somebody has to fix something | False, the reason | False, the same | Stalled |
-//! | it waits for a repository or chart | Unknown, the reason | False, the same | Reconciling |
-//! | it failed for a reason that may pass | False, the reason | False, the same | Reconciling |
-//! | rendered, and the placement can't work, or can't be made | True | False, `PlacementFailed`, or the reason | Stalled |
-//! | rendered, and there is no placement yet | True | False, the reason | Reconciling |
-//! | rendered, and some cluster has failed | True | False, `PlacementFailing` | Reconciling |
-//! | rendered, and not available everywhere yet | True | False, `PlacementProgressing` | Reconciling |
+//! | the user must fix something | False, the reason | False, the same | Stalled |
+//! | waiting for a repository or chart | Unknown, the reason | False, the same | Reconciling |
+//! | a transient failure | False, the reason | False, the same | Reconciling |
+//! | rendered, but the placement has failed or can't be created | True | False, `PlacementFailed` or the reason | Stalled |
+//! | rendered, but there is no placement yet | True | False, the reason | Reconciling |
+//! | rendered, but a cluster has failed | True | False, `PlacementFailing` | Reconciling |
+//! | rendered, but not yet available everywhere | True | False, `PlacementProgressing` | Reconciling |
 //! | rendered and available everywhere | True | True, `Available` | none |
-//! | not ready, and its time is up (`spec.timeout`) | as above | False, `Timeout` | Stalled |
+//! | not ready within `spec.timeout` | as above | False, `Timeout` | Stalled |
 //!
-//! What runs is never touched by any of the first three: the envelopes of the last render stay. A repository
-//! that can't be read does not even show here as long as nothing new is asked of it.
+//! The first three outcomes don't affect running workloads, because the envelopes of the last render stay. An
+//! unreachable repository shows up here only if the Addon needs something new from it.
 
 mod clock;
 
@@ -31,39 +31,39 @@ use crate::schedule;
 
 pub use self::clock::{Terms, again};
 
-/// Type of a condition.
+/// Condition type: the chart is rendered and passed to the placement.
 pub const RENDERED: &str = "Rendered";
-/// The first distance between two attempts.
+/// The delay before the first retry.
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
-/// The longest one: no event reports that the cause of a failure is fixed.
+/// The maximum retry delay. It is short because no event reports that the cause of a failure is fixed.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
 /// The longest retry delay that a server may ask for.
 const MAX_RETRY_AFTER: SignedDuration = SignedDuration::from_mins(10);
 
-/// What a pass came to.
+/// The result of one reconcile of an Addon.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
-    /// Somebody has to fix something: a change of the Addon, its repository or its placement is waited for.
+    /// The user must fix something. The hub waits for a change of the Addon, its repository or its placement.
     Refused(Why),
-    /// Something that is not there yet is waited for.
+    /// A dependency is not available yet.
     Waits(Why),
-    /// It failed, and is tried again.
+    /// The reconcile failed and will be retried. Holds the delay that a server requested, if any.
     Failed(Why, Option<Duration>),
-    /// What is asked for is rendered, and its placement is so.
+    /// The chart is rendered. Holds the state of the placement.
     Rendered(Placed),
 }
 
-/// Why something is so.
+/// The reason and message of a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Why {
     /// One CamelCase word.
     pub reason: &'static str,
-    /// For people; says what to do.
+    /// A message that tells the user what to do.
     pub message: String,
 }
 
 impl Why {
-    /// Of both parts.
+    /// Creates a `Why` from a reason and a message.
     #[must_use]
     pub fn new(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
@@ -73,45 +73,44 @@ impl Why {
     }
 }
 
-/// The reason of Ready if the render is available on every cluster that answers, and some don't.
+/// The reason of Ready if the render is available on all reachable clusters, but some clusters are unreachable.
 pub const CLUSTER_UNREACHABLE: &str = "ClusterUnreachable";
 
-/// State of the placement.
+/// The state of an Addon's placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Placed {
-    /// It has the render on every cluster.
+    /// The render is available on every cluster.
     Available(String),
-    /// It is on its way.
+    /// The rollout is in progress.
     Progressing(String),
-    /// Some cluster can't have it, or takes too long; the placement goes on trying.
+    /// The rollout fails or takes too long on some cluster. The placement keeps retrying.
     Failing(String),
-    /// It can't get there by itself.
+    /// The placement can't make progress until the user acts.
     Failed(String),
     /// There is no placement yet, or it waits only for unreachable clusters.
     Waits(Why),
-    /// It can't be made, or must not be touched: somebody has to fix something.
+    /// The hub can't create the placement, or must not change it. The user must fix something.
     Refused(Why),
 }
 
-/// What [`evaluate`] goes by.
+/// The inputs of [`evaluate`].
 #[derive(Clone, Debug)]
 pub struct Inputs<'a> {
     /// The Addon's generation.
     pub generation: i64,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
-    /// From −1 to 1.
+    /// A random number from −1 to 1.
     pub jitter: f64,
-    /// The status with what this pass has found out about versions and renders; the conditions, counts and
-    /// times in it are still the earlier ones.
+    /// The status with this pass's version and render fields. Its conditions, counts and times are still the old ones.
     pub known: &'a AddonStatus,
-    /// What the pass came to.
+    /// The result of this pass.
     pub outcome: &'a Outcome,
-    /// What its processing clock goes by.
+    /// The inputs of the processing clock.
     pub terms: Terms,
 }
 
-/// The whole status, and when to look again if nothing changes.
+/// Returns the complete status, and the delay until the next reconcile if nothing changes.
 #[must_use]
 pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
     let mut status = inputs.known.clone();
@@ -143,8 +142,8 @@ fn whole(at: Timestamp) -> Time {
     windlass_status::conditions::time(at)
 }
 
-/// 5 s, 10 s, and so on up to 2 min, and up to a tenth more or less; at least what a server asked for, up to
-/// 10 min.
+/// Returns the retry delay: 5 s, doubling up to 2 min, with ±10 % jitter. A longer delay that the server requested is
+/// honoured up to 10 min.
 fn delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration {
     let grown = schedule::after_failures(FIRST, failures, LONGEST);
     let asked = asked.map_or(SignedDuration::ZERO, |asked| {
@@ -184,7 +183,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
     all
 }
 
-/// The abnormal condition that stands beside Ready.
+/// The abnormal condition that accompanies Ready.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Beside {
     Nothing,
@@ -200,7 +199,7 @@ struct Assessment {
     beside: Beside,
 }
 
-/// Rendered and Ready.
+/// Computes the Rendered and Ready conditions.
 fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
     let assess = |is, why: &Why, beside| Assessment {
         is,

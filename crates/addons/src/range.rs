@@ -1,8 +1,8 @@
-//! Which version of a chart is asked for: one, or a range in Helm's notation (`^1.2`, `~1.2.0`, `>=1 <2`,
-//! `1.2.x`, `1.0 - 1.4`, `1.x || 3.x`).
+//! Chooses a chart version from an exact version or a range in Helm's syntax (`^1.2`, `~1.2.0`, `>=1 <2`, `1.2.x`,
+//! `1.0 - 1.4`, `1.x || 3.x`).
 //!
-//! A version by its very spelling always matches itself. Prereleases are in a range only if it names one
-//! (`>=1.0.0-0`), as with Helm.
+//! An identical version string always matches. As in Helm, a range includes prereleases only if it names one
+//! (`>=1.0.0-0`).
 
 use semver::{Prerelease, Version};
 use windlass_api::addon::ChartVersion;
@@ -10,10 +10,10 @@ use windlass_api::addon::ChartVersion;
 use crate::catalogue::latest;
 use crate::version::Loose;
 
-/// Why no version is chosen.
+/// The reason why no version could be chosen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChoiceError {
-    /// It is neither a version nor a range.
+    /// The text is neither a version nor a range.
     #[error("spec.chart.version {0:?} is neither a version nor a range such as ^1.2 or >=1.0 <2.0")]
     NotARange(String),
     /// No version matches.
@@ -22,20 +22,20 @@ pub enum ChoiceError {
     /// The chart has no version that can be placed.
     #[error("the repository offers no version of the chart that can be placed")]
     NoVersion,
-    /// All of its versions are prereleases, and none was asked for.
+    /// The chart has only prereleases, and the Addon didn't request one.
     #[error(
         "the repository has only prereleases of the chart (newest: {0}); to use one, set spec.chart.version to it, or to the range *-0"
     )]
     OnlyPrereleases(String),
-    /// The one that matches can't be placed.
+    /// The matching version can't be placed.
     #[error("version {0} can't be placed: {1}")]
     Unusable(String, &'static str),
 }
 
-/// The version that is meant; `versions` are in order, newest first.
+/// Returns the best version for `asked`. `versions` must be sorted newest first.
 ///
 /// # Errors
-/// When there is none.
+/// If `asked` is invalid, or no usable version matches.
 pub fn choose<'a>(
     asked: Option<&str>,
     versions: &'a [ChartVersion],
@@ -80,32 +80,31 @@ fn usable(version: &ChartVersion) -> Result<&ChartVersion, ChoiceError> {
     Err(ChoiceError::Unusable(version.version.clone(), why))
 }
 
-/// Alternatives, each a list of conditions that all hold.
+/// A version range: a list of alternatives, each a list of conditions that must all hold.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Range(Vec<Vec<Condition>>);
 
-/// A condition on a version.
+/// One constraint of a range, as an interval.
 #[derive(Clone, Debug, PartialEq)]
 struct Condition {
-    /// Not below this, or above it.
+    /// The lower bound, and whether it is inclusive.
     from: Option<(Version, bool)>,
-    /// Below this, or not above it.
+    /// The upper bound, and whether it is inclusive.
     to: Option<(Version, bool)>,
-    /// Not within the two, instead of within.
+    /// Matches versions outside the interval instead.
     negated: bool,
-    /// It names a prerelease.
     names_prerelease: bool,
 }
 
 impl Range {
-    /// Reads a range; none if it is not one.
+    /// Parses a range. Returns `None` if the text is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let groups = text.split("||").map(group).collect::<Option<Vec<_>>>()?;
         Some(Self(groups))
     }
 
-    /// Whether a version is in it.
+    /// Whether the range contains `version`.
     #[must_use]
     pub fn has(&self, version: &Version) -> bool {
         self.0.iter().any(|group| {
@@ -152,7 +151,7 @@ fn group(text: &str) -> Option<Vec<Condition>> {
     (operator.is_empty() && !conditions.is_empty()).then_some(conditions)
 }
 
-/// A version of which parts may be missing.
+/// A version that may have missing or wildcard parts, such as `1.2` or `1.x`.
 struct Partial {
     numbers: Vec<u64>,
     pre: Prerelease,
@@ -188,15 +187,15 @@ impl Partial {
         self.numbers.get(place).copied().unwrap_or(0)
     }
 
-    /// With what is missing as zero.
+    /// Returns the version with missing parts set to zero.
     fn lowest(&self) -> Version {
         let mut version = Version::new(self.at(0), self.at(1), self.at(2));
         version.pre = self.pre.clone();
         version
     }
 
-    /// The first version that differs in one of the first `places` numbers, its prereleases included; none
-    /// if there is no end.
+    /// Returns the lowest later version, including prereleases, that differs in the first `places` numbers. Returns
+    /// `None` if `places` is zero, which means that there is no upper bound.
     fn after(&self, places: usize) -> Option<Version> {
         let mut numbers = [self.at(0), self.at(1), self.at(2)];
         let place = places.checked_sub(1)?;

@@ -1,4 +1,4 @@
-//! One reading of a repository, of whichever protocol.
+//! Reads a repository with either protocol, classic or OCI.
 
 use crate::catalogue::{Catalogue, InUse, Pending};
 use crate::failure::Failure;
@@ -6,35 +6,35 @@ use crate::helm::{self, Validators};
 use crate::oci::{self, KnownTags};
 use crate::source::{Protocol, Source};
 
-/// What a reading came to.
+/// The result of reading a repository.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reading {
-    /// Nothing has changed since what the validators are of.
+    /// The index has not changed since the validators were issued.
     Unchanged,
-    /// It was read.
+    /// The repository's contents were read.
     Read {
-        /// What it offers.
+        /// The charts in the repository.
         catalogue: Catalogue,
-        /// What the next reading may ask for news with; none for a registry.
+        /// The validators to send with the next read, or `None` for a registry.
         validators: Option<Validators>,
-        /// What could not be looked at yet.
+        /// Versions whose details have not been fetched yet.
         pending: Pending,
     },
 }
 
-/// What is known from before, to read less.
+/// Data from the previous read, used to avoid requests.
 #[derive(Clone, Debug, Default)]
 pub struct Before {
-    /// Of a classic repository, if what was read of it still stands.
+    /// The validators of a classic repository, if its last catalogue is still valid.
     pub validators: Option<Validators>,
-    /// Of a registry; empty to look at everything anew.
+    /// The known tags of a registry. Leave it empty to fetch everything again.
     pub tags: KnownTags,
 }
 
-/// Reads what a repository offers.
+/// Reads the charts and versions of a repository.
 ///
 /// # Errors
-/// See [`Failure`].
+/// The errors of [`helm::read`] or [`oci::read`].
 pub async fn read(source: &Source, in_use: &InUse, before: &Before) -> Result<Reading, Failure> {
     match source.protocol {
         Protocol::Helm => {

@@ -1,12 +1,12 @@
-//! Charts rendered by Helm itself, as a child process.
+//! Renders charts by running Helm as a child process.
 //!
 //! ```text
 //! archive + RenderRequest ─▶ helm template ─▶ manifests (what is placed, what is left out) ─▶ pack
 //! ```
 //!
-//! Helm sees nothing of the machine: its environment is empty but for a private folder, so that no user's
-//! settings, plugins, repositories or credentials count, and rendering needs no network. It has limits on
-//! time, memory and output, and at most two of it run at once.
+//! Helm runs in a private directory with a cleared environment. So it ignores the user's settings, plugins,
+//! repositories and credentials, and needs no network. Its time, memory and output are limited, and at most two Helm
+//! processes run at once.
 
 mod child;
 mod errors;
@@ -29,25 +29,25 @@ use self::scratch::Scratch;
 use crate::manifests::{self, Content, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
-/// How many Helms run at once.
+/// Maximum number of concurrent Helm processes.
 const AT_ONCE: usize = 2;
-/// Counts up whenever what is made of the same output of Helm changes: then all is rendered anew.
+/// Increment this when the processing of Helm's output changes. That makes the hub render all Addons again.
 const MEANING: u32 = 1;
-/// How long Helm may take to say its version: on a busy machine it takes seconds to start.
+/// The timeout for `helm version`. Helm can take seconds to start on a busy machine.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
-/// How soon a Helm that gave no usable answer is asked again: that may take all the time that it has.
+/// How long a failed version check is cached. Each check may block for its full timeout.
 const ASKED_AGAIN: Duration = Duration::from_secs(15);
-/// Longest release name (Helm's own limit).
+/// Helm's limit on the length of a release name.
 const LONGEST_RELEASE: usize = 53;
 
-/// What a run of Helm may take.
+/// Resource limits for one run of Helm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Time, from its start.
+    /// Maximum wall-clock time.
     pub time: Duration,
-    /// Memory in bytes: what it may write to of its own.
+    /// Maximum private writable memory, in bytes.
     pub memory: u64,
-    /// Output in bytes.
+    /// Maximum output, in bytes.
     pub output: usize,
 }
 
@@ -61,28 +61,28 @@ impl Default for Limits {
     }
 }
 
-/// What is rendered, besides the chart's archive.
+/// The inputs of a render, except for the chart archive.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct RenderRequest {
-    /// Digest of the archive, or of its manifest (OCI): whatever tells two archives apart.
+    /// The digest that identifies the chart: that of the archive, or of its OCI manifest.
     pub chart_digest: String,
-    /// Release name.
+    /// The release name.
     pub release: String,
     /// The release's namespace.
     pub namespace: String,
-    /// Values over those of the chart; null or an object.
+    /// Values that override the chart's defaults. Must be null or an object.
     pub values: Value,
-    /// Kubernetes version; absent means Helm's own assumption.
+    /// The Kubernetes version that the chart sees. Defaults to the newest version that the hub knows.
     pub kubernetes_version: Option<String>,
-    /// API versions besides those that Helm knows.
+    /// API versions to add to the built-in ones.
     pub api_versions: Vec<String>,
-    /// Reserved namespaces that it may have objects for.
+    /// Reserved namespaces that the chart may write to.
     pub reserved_namespaces: Vec<String>,
 }
 
 impl RenderRequest {
-    /// Digest of all that a render depends on, Helm's version included. The order of `api_versions` does
-    /// not count.
+    /// Returns the digest of all inputs of the render, including Helm's version. The order of `api_versions` doesn't
+    /// matter.
     #[must_use]
     pub fn digest(&self, helm_version: &str) -> Digest {
         let mut all = json!({
@@ -95,14 +95,14 @@ impl RenderRequest {
             "kubernetes": self.kubernetes_version,
             "apis": sorted(&self.api_versions),
         });
-        // Absent where there are none: the digests of earlier renders stay what they are.
+        // Omit the key if the list is empty, so that the digests of existing renders don't change.
         if !self.reserved_namespaces.is_empty() {
             all["reservedNamespaces"] = sorted(&self.reserved_namespaces).into();
         }
         Digest::of_json(&all)
     }
 
-    /// What Helm would take for something else than it is meant as.
+    /// Rejects inputs that are invalid or that Helm would misinterpret.
     fn check(&self) -> Result<(), RenderError> {
         let refuse = |what: String| Err(RenderError::new(RenderFault::InvalidRequest, what));
         let is_label = |text: &str| {
@@ -130,7 +130,7 @@ impl RenderRequest {
         if !self.values.is_null() && !self.values.is_object() {
             return refuse("values must be an object".to_owned());
         }
-        // A comma would make two of one.
+        // Helm would split the value at the comma.
         match self.api_versions.iter().find(|api| api.contains(',')) {
             Some(api) => refuse(format!("{api:?} is not a valid API version")),
             None => Ok(()),
@@ -138,18 +138,18 @@ impl RenderRequest {
     }
 }
 
-/// What a chart comes to.
+/// A rendered chart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Rendered {
-    /// What is placed, and what is not.
+    /// The objects to place, and those that are left out.
     pub content: Content,
-    /// Helm's version.
+    /// The version of Helm that rendered the chart.
     pub helm_version: String,
 }
 
 impl Rendered {
-    /// Digest of the objects: two renders of the same inputs that differ in it tell of random values or
-    /// dates in the chart.
+    /// Returns the digest of the objects. If it differs between two renders with the same inputs, the chart uses random
+    /// values or dates.
     #[must_use]
     pub fn digest(&self) -> Digest {
         let objects = self.content.objects.iter().cloned().collect::<Value>();
@@ -158,7 +158,7 @@ impl Rendered {
     }
 }
 
-/// Renders charts.
+/// Renders charts with Helm, within resource and concurrency limits.
 #[derive(Debug)]
 pub struct Renderer {
     helm: Option<PathBuf>,
@@ -168,7 +168,7 @@ pub struct Renderer {
     known: Mutex<Option<Known>>,
 }
 
-/// A Helm that was asked for its version.
+/// The cached version check of a Helm binary.
 #[derive(Clone, Debug)]
 struct Known {
     path: PathBuf,
@@ -176,16 +176,16 @@ struct Known {
     answer: Answer,
 }
 
-/// What a Helm has said.
+/// The result of `helm version`.
 #[derive(Clone, Debug)]
 enum Answer {
     Version(String),
-    /// Nothing of use, and when that was.
+    /// The error, and the time of the check.
     Useless(RenderError, Instant),
 }
 
 impl Known {
-    /// Whether that Helm need not be asked at that time.
+    /// Whether the cached result is still valid for this binary at `now`.
     fn holds(&self, path: &Path, file: File, now: Instant) -> bool {
         let is_fresh = match &self.answer {
             Answer::Version(_) => true,
@@ -195,24 +195,24 @@ impl Known {
     }
 }
 
-/// A Helm that is there, and its version.
+/// A usable Helm binary.
 struct Helm {
     path: PathBuf,
     version: String,
 }
 
-/// What tells a program from one that took its place: device, inode, size and time of change.
+/// Device, inode, size and ctime of a binary. Used to detect that it was replaced.
 type File = (u64, u64, u64, i64, i64);
 
 impl Renderer {
-    /// One that runs the Helm at a path, or the `helm` in `PATH` if none is given. Whether there is one is
-    /// asked when it is needed first, and then until there is.
+    /// Creates a renderer that runs the given Helm binary, or `helm` from `PATH`. The binary is looked up on each use,
+    /// so it can be installed later.
     #[must_use]
     pub fn new(helm: Option<PathBuf>, limits: Limits) -> Self {
         Self::within(helm, limits, std::env::temp_dir())
     }
 
-    /// As [`Self::new`], with the folder in which the private ones are made.
+    /// Like [`Self::new`], but creates the private directories in `scratch`.
     #[must_use]
     pub fn within(helm: Option<PathBuf>, limits: Limits, scratch: PathBuf) -> Self {
         Self {
@@ -224,23 +224,23 @@ impl Renderer {
         }
     }
 
-    /// Removes what runs of a killed hub have left behind. Call it once, at the start.
+    /// Deletes the directories that a killed hub left behind. Call it once at startup.
     pub fn sweep(&self) {
         scratch::sweep(&self.scratch);
     }
 
-    /// Helm's version, such as `v3.22.0`. A Helm that was replaced is asked anew.
+    /// Returns Helm's version, such as `v3.22.0`. The result is cached until the binary is replaced.
     ///
     /// # Errors
-    /// When there is no usable Helm, or it can't be run now.
+    /// If there is no usable Helm, or it can't be run.
     pub async fn version(&self) -> Result<String, RenderError> {
         Ok(self.helm().await?.version)
     }
 
-    /// Renders a chart, of which `archive` is the packed form that a repository offers.
+    /// Renders the packaged chart in `archive`.
     ///
     /// # Errors
-    /// Whatever [`RenderFault`] lists but [`RenderFault::ObjectTooLarge`].
+    /// Any [`RenderFault`] except [`RenderFault::ObjectTooLarge`].
     pub async fn render(
         &self,
         request: &RenderRequest,
@@ -249,7 +249,7 @@ impl Renderer {
     ) -> Result<Rendered, RenderError> {
         request.check()?;
         let helm = self.helm().await?;
-        // Before anything is written: the folder may be small. The semaphore is never closed.
+        // Get the permit before writing files, because disk space may be scarce. The semaphore is never closed.
         let permit = self.permits.acquire().await;
         let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
         let arguments = arguments(request, archive, &scratch).map_err(|error| no_folder(&error))?;
@@ -260,7 +260,7 @@ impl Renderer {
         drop(scratch);
         drop(permit);
         let stdout = ended.stdout;
-        // It takes a while of computing, for large charts.
+        // Parsing the output of a large chart takes too long for an async thread.
         let read = clock::spawn_blocking("read a render", move || manifests::documents(&stdout));
         let documents = read.await.map_err(|_| {
             RenderError::new(RenderFault::HelmFailed, "reading the rendered chart failed")
@@ -273,7 +273,7 @@ impl Renderer {
 
     async fn helm(&self) -> Result<Helm, RenderError> {
         let (path, file) = find(self.helm.as_deref(), std::env::var_os("PATH"))?;
-        // Held while it is asked: others wait for the answer instead of asking, too.
+        // Hold the lock during the check, so that concurrent callers share its result.
         let mut known = self.known.lock().await;
         let before = known.take();
         let held = before.filter(|known| known.holds(&path, file, clock::monotonic()));
@@ -382,7 +382,7 @@ fn arguments(
     scratch: &Scratch,
 ) -> std::io::Result<Vec<OsString>> {
     let chart = scratch.write("chart.tgz", archive)?;
-    // JSON is YAML.
+    // JSON is valid YAML.
     let values = match &request.values {
         Value::Null => "{}".to_owned(),
         values => values.to_string(),
@@ -392,12 +392,12 @@ fn arguments(
     let mut arguments = vec![
         "template".into(),
         "--include-crds".into(),
-        // To check values, Helm fetches whatever url or file a chart's schema refers to.
+        // Schema validation would make Helm fetch any URL or file that the chart's schema refers to.
         "--skip-schema-validation".into(),
     ];
     arguments.push(flag("namespace", &request.namespace));
     arguments.extend(["--values".into(), values.into_os_string()]);
-    // Helm would take the version that it was built for, whose kinds are not known here.
+    // Always pass a version. Helm's default is the version that it was built for, which `kinds` may not cover.
     let version = request.kubernetes_version.as_deref();
     let version = version.unwrap_or(kinds::NEWEST);
     arguments.push(flag("kube-version", version));
@@ -413,13 +413,14 @@ fn arguments(
     Ok(arguments)
 }
 
-/// Each once.
+/// Sorts the names and removes duplicates.
 fn sorted(names: &[String]) -> Vec<&str> {
     let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
     names.into_iter().collect()
 }
 
-/// Where Helm is: as a path without an environment to look it up in; and which file that is now.
+/// Finds the Helm binary, and returns its path and file identity. The path is absolute, because the child has no
+/// `PATH`.
 fn find(chosen: Option<&Path>, path: Option<OsString>) -> Result<(PathBuf, File), RenderError> {
     let program = |path: PathBuf| {
         let meta = path.metadata().ok()?;

@@ -1,39 +1,39 @@
-//! Why a chart could not be rendered or packed, in words for a condition.
+//! Errors from rendering or packing a chart, with reasons and messages for conditions.
 
 use windlass_api::text;
 
-/// Longest message, in bytes.
+/// Maximum length of a message, in bytes.
 pub(crate) const LONGEST: usize = 1024;
 
-/// What kind of trouble it is.
+/// The kind of a render error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RenderFault {
-    /// There is no Helm where it was looked for.
+    /// The Helm binary was not found.
     HelmNotFound,
-    /// What is there is no Helm 3.16 or later (3 and 4).
+    /// The binary is not a supported Helm: 3.16 or later, or 4.
     HelmNotUsable,
-    /// A release name, namespace or version that can't be given to Helm.
+    /// The release name, namespace, values or an API version can't be passed to Helm.
     InvalidRequest,
-    /// Helm refuses the chart or its values.
+    /// Helm rejected the chart or its values.
     ChartRejected,
     /// The chart was published without the charts that it depends on.
     DependenciesMissing,
-    /// It renders more than what is read of one.
+    /// Helm's output exceeded the size limit.
     OutputTooLarge,
-    /// Something in the render is no Kubernetes object, or none that can be placed.
+    /// A rendered document is not a Kubernetes object, or can't be placed.
     ObjectRejected,
     /// An object is too large for an envelope.
     ObjectTooLarge,
-    /// Helm took longer than it may.
+    /// Helm exceeded the time limit.
     TimeLimit,
-    /// Helm needed more memory than it may have.
+    /// Helm exceeded the memory limit.
     MemoryLimit,
-    /// Helm could not be started, or ended without a word about the chart.
+    /// Helm could not be started, or crashed.
     HelmFailed,
 }
 
 impl RenderFault {
-    /// The reason in a condition.
+    /// Returns the reason to use in a condition.
     #[must_use]
     pub const fn reason(self) -> &'static str {
         match self {
@@ -51,35 +51,35 @@ impl RenderFault {
         }
     }
 
-    /// Whether a condition's reason tells of Helm itself: that it is away says nothing about a chart, and nobody tells
-    /// when it is back.
+    /// Whether a condition's reason means that Helm is missing or unusable. Such a failure is unrelated to the chart,
+    /// and no event reports when it is fixed.
     #[must_use]
     pub fn is_of_helm(reason: &str) -> bool {
         let mut all = [Self::HelmNotFound, Self::HelmNotUsable].into_iter();
         all.any(|fault| fault.reason() == reason)
     }
 
-    /// Whether somebody has to fix something. The others may pass by themselves: a machine that is busy
-    /// reaches limits that it would not reach at another time.
+    /// Whether the user must fix something. Other faults may be temporary: Helm can hit a limit only because the
+    /// machine is busy.
     #[must_use]
     pub const fn is_terminal(self) -> bool {
         !matches!(self, Self::TimeLimit | Self::MemoryLimit | Self::HelmFailed)
     }
 }
 
-/// A chart that could not be rendered or packed. The message is for people, at most 1 KiB long, and cites of
-/// the values only what Helm itself cites.
+/// An error from rendering or packing a chart. The message is at most 1 KiB long, and contains values only if Helm's
+/// own error quotes them.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct RenderError {
-    /// What kind of trouble.
+    /// The kind of error.
     pub fault: RenderFault,
-    /// For people.
+    /// The message for the user.
     pub message: String,
 }
 
 impl RenderError {
-    /// One with a message, which loses its middle if it is longer than 1 KiB.
+    /// Creates an error. A message longer than 1 KiB is shortened in the middle.
     #[must_use]
     pub fn new(fault: RenderFault, message: impl Into<String>) -> Self {
         let mut message = message.into();

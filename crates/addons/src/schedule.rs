@@ -1,30 +1,29 @@
-//! When a repository is read next.
+//! Computes when to read a repository next.
 //!
-//! The distance is `min(interval · 2^(n−1), cap)` after n failures in a row, and the interval itself after
-//! none, with `cap = max(1 h, interval)`. Jitter comes after the cap, so that two repositories that failed
-//! together do not stay together; it is a number from −1 to 1, that means up to a tenth.
+//! After a success, the delay is the interval. After n consecutive failures, it is `min(interval · 2^(n−1), cap)`,
+//! where `cap = max(1 h, interval)`. Jitter is a number from −1 to 1 that changes the delay by up to 10 %. It is
+//! applied after the cap, so that repositories that failed together don't keep retrying together.
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::backoff;
 use windlass_status::{conditions, duration};
 
-/// How often a repository is read unless its spec says otherwise.
+/// The interval between reads if the spec sets none.
 pub const DEFAULT_INTERVAL: SignedDuration = SignedDuration::from_mins(5);
-/// No repository is read more often.
+/// The minimum interval between reads.
 pub const SHORTEST_INTERVAL: SignedDuration = SignedDuration::from_secs(30);
-/// Nor more rarely, by its spec.
+/// The maximum interval that a spec can set.
 pub const LONGEST_INTERVAL: SignedDuration = SignedDuration::from_hours(24);
-/// After so many failures in a row it is stalled. They are counted no further.
+/// The number of consecutive failures after which a repository is Stalled. The count stops there.
 pub const MAX_FAILURES: i32 = 5;
-/// The longest distance, for intervals that are not longer themselves.
+/// The maximum retry delay, unless the interval is longer.
 const CAP: SignedDuration = SignedDuration::from_hours(1);
-/// What jitter adds or takes at most: a tenth.
+/// The maximum fraction by which jitter changes a delay.
 const JITTER: f64 = 0.1;
-/// The shortest time to the next look.
+/// The minimum delay until the next reconcile.
 const FLOOR: SignedDuration = SignedDuration::from_secs(1);
 
-/// The interval of a spec: what the schema lets through and is out of bounds all the same is brought into
-/// them, and what is no duration is the default.
+/// Parses a spec's interval and clamps it to the allowed range. Returns the default if it is absent or invalid.
 #[must_use]
 pub fn interval(text: Option<&str>) -> SignedDuration {
     text.and_then(duration::parse)
@@ -33,13 +32,13 @@ pub fn interval(text: Option<&str>) -> SignedDuration {
         })
 }
 
-/// The longest distance between two attempts, but for jitter.
+/// Returns the maximum delay between two attempts, without jitter.
 #[must_use]
 pub fn cap(interval: SignedDuration) -> SignedDuration {
     interval.max(CAP)
 }
 
-/// The distance to the next attempt after so many failures in a row, without jitter.
+/// Returns the delay after `failures` consecutive failures, without jitter.
 #[must_use]
 pub fn delay(interval: SignedDuration, failures: i32) -> SignedDuration {
     after_failures(interval, failures.min(MAX_FAILURES), cap(interval))
@@ -56,14 +55,14 @@ pub(crate) fn after_failures(
     SignedDuration::try_from(delay).unwrap_or(longest)
 }
 
-/// The longest distance with all the jitter there is. None that [`next`] gives is longer.
+/// Returns the cap plus the maximum jitter. [`next`] never schedules an attempt further ahead.
 fn longest(interval: SignedDuration) -> SignedDuration {
     let cap = cap(interval);
     cap.saturating_add(cap / 10)
 }
 
-/// When the next attempt is due, in whole seconds, as it is stored. A server that asks us to stay away gets
-/// that, up to the cap: jitter only adds to it.
+/// Returns the time of the next attempt, in whole seconds as the status stores it. A server's `retry_after` is honoured
+/// up to the cap, and jitter can only lengthen it.
 #[must_use]
 pub fn next(
     now: Timestamp,
@@ -78,12 +77,12 @@ pub fn next(
         return whole(own).min(latest);
     };
     let asked = after(now, stretch(asked.min(cap(interval)), jitter.abs()));
-    // Rounded up: a moment too early is refused again.
+    // Round up, because the server would reject a request that is slightly early.
     let asked = whole(after(asked, SignedDuration::from_nanos(999_999_999)));
     whole(own).max(asked).min(latest)
 }
 
-/// A distance with up to a tenth more or less, in milliseconds.
+/// Applies up to ±10 % of jitter to a delay, and rounds it to milliseconds.
 pub(crate) fn stretch(distance: SignedDuration, jitter: f64) -> SignedDuration {
     let jitter = if jitter.is_nan() { 0.0 } else { jitter };
     let seconds = distance.as_secs_f64() * (1.0 + JITTER * jitter.clamp(-1.0, 1.0));
@@ -103,19 +102,19 @@ fn whole(at: Timestamp) -> Timestamp {
     conditions::time(at).0
 }
 
-/// Whether the time of the next attempt has come. One that lies further ahead than any that [`next`] gives
-/// was written under another clock or interval, and counts as come.
+/// Whether the next attempt is due. A time that is further ahead than [`next`] can return also counts as due, because
+/// the clock or the interval must have changed.
 #[must_use]
 pub fn is_due(now: Timestamp, next: Option<Timestamp>, interval: SignedDuration) -> bool {
     next.is_none_or(|next| next <= now || is_beyond(now, next, interval))
 }
 
-/// Whether it lies further ahead than any that [`next`] gives.
+/// Whether the time is further ahead than [`next`] can return.
 pub(crate) fn is_beyond(now: Timestamp, next: Timestamp, interval: SignedDuration) -> bool {
     next.duration_since(now) > longest(interval)
 }
 
-/// How long until then, at least a second.
+/// Returns the delay until `next`, but at least one second.
 #[must_use]
 pub fn until(now: Timestamp, next: Timestamp) -> SignedDuration {
     next.duration_since(now).max(FLOOR)

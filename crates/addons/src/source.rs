@@ -1,4 +1,4 @@
-//! Where a repository is and as whom it is read: what its spec and Secrets come to.
+//! Validates a repository's spec and Secrets, and turns them into a URL, credentials and TLS settings.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,28 +21,28 @@ mod secret;
 #[cfg(test)]
 mod tests;
 
-/// How long one reading may take, unless the spec says otherwise.
+/// The timeout of one read if the spec sets none.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
-/// How many versions of each chart are kept, unless the spec says otherwise.
+/// The number of versions kept per chart if the spec sets no limit.
 pub const DEFAULT_VERSIONS: usize = 250;
 
 const TIMEOUTS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(10));
-/// Docker Hub: the host that answers, and what it is called in urls and in what `docker login` writes.
+/// Docker Hub's API host, followed by its aliases in URLs and in the config that `docker login` writes.
 const DOCKER_HUB: [&str; 3] = ["registry-1.docker.io", "docker.io", "index.docker.io"];
 const MOST_VERSIONS: i32 = 1000;
 
-/// A text that no log line, event, condition or error shows.
+/// A secret string that never appears in logs, events, conditions or errors.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Hidden(String);
 
 impl Hidden {
-    /// Hides a text.
+    /// Wraps a secret.
     #[must_use]
     pub fn new(text: String) -> Self {
         Self(text)
     }
 
-    /// The text, for the wire.
+    /// Returns the secret, to send it to a server.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -55,34 +55,34 @@ impl fmt::Debug for Hidden {
     }
 }
 
-/// Which protocol a repository speaks.
+/// The protocol of a repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protocol {
-    /// An `index.yaml` over HTTP.
+    /// A classic repository: an `index.yaml` over HTTP.
     Helm,
-    /// A registry.
+    /// An OCI registry.
     Oci,
 }
 
-/// As whom a repository is read.
+/// The credentials for a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Credentials {
-    /// User name and password.
+    /// HTTP basic authentication.
     Basic {
-        /// User name.
+        /// The user name. It must not contain a colon.
         username: String,
-        /// Password.
+        /// The password.
         password: Hidden,
     },
     /// A bearer token.
     Token(Hidden),
 }
 
-/// The header that credentials are sent in; it is marked as sensitive, so that no debug text shows it.
+/// Builds the Authorization header. It is marked as sensitive, so that debug output hides it.
 ///
 /// # Errors
 ///
-/// InvalidCredentials if a token holds characters that no header can.
+/// InvalidCredentials if a token has characters that are not allowed in a header.
 pub fn authorization(credentials: &Credentials) -> Result<HeaderValue, Failure> {
     let text = match credentials {
         Credentials::Basic { username, password } => {
@@ -101,40 +101,40 @@ pub fn authorization(credentials: &Credentials) -> Result<HeaderValue, Failure> 
     Ok(value)
 }
 
-/// Whom to trust, and who we are.
+/// The TLS settings for a repository.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Tls {
-    /// Certificates of authorities in PEM, trusted instead of the system's.
+    /// CA certificates in PEM format, which replace the system's.
     pub ca: Option<String>,
-    /// Our certificate and its key, both in PEM.
+    /// The client certificate and its key, both in PEM format.
     pub identity: Option<(String, Hidden)>,
-    /// Whether the server's certificate goes unchecked.
+    /// Whether to skip the verification of the server's certificate.
     pub skip_verify: bool,
 }
 
-/// See the module.
+/// The validated settings for reading a repository.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Source {
-    /// The url; its scheme is http or https, also for a registry.
+    /// The repository's URL. Its scheme is http or https, even for a registry.
     pub url: Url,
-    /// Protocol.
+    /// Whether the repository is classic or OCI.
     pub protocol: Protocol,
-    /// As whom; none means anonymously.
+    /// The credentials, or `None` for anonymous access.
     pub credentials: Option<Credentials>,
-    /// TLS options.
+    /// The CAs and the client certificate.
     pub tls: Tls,
-    /// Which charts; none means all (classic), or the one that the url names (OCI).
+    /// The charts to read. `None` means all charts (classic), or the chart in the URL (OCI).
     pub charts: Option<Vec<String>>,
-    /// How long one reading may take.
+    /// The timeout of one read.
     pub timeout: Duration,
-    /// How many versions of each chart are kept besides those in use.
+    /// The number of versions to keep per chart, in addition to those in use.
     pub max_versions: usize,
-    /// Digest of what decides where and as whom it is read.
+    /// The digest of the URL, the chart list, the TLS settings and the Secrets.
     pub digest: Digest,
 }
 
 impl fmt::Debug for Source {
-    /// Without the url's query, which may hold a key.
+    /// Omits the URL's query, which may contain a token.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Source")
             .field("url", &shown(&self.url))
@@ -145,13 +145,13 @@ impl fmt::Debug for Source {
     }
 }
 
-/// A url for people: without query, fragment, user name and password.
+/// Formats a URL for messages, without its query, fragment, user name and password.
 #[must_use]
 pub fn shown(url: &Url) -> String {
     let mut url = url.clone();
     url.set_query(None);
     url.set_fragment(None);
-    // They fail for a url that can't have either.
+    // These calls fail only for URLs that can't have credentials.
     let _ = url.set_username("");
     let _ = url.set_password(None);
     url.into()
@@ -161,12 +161,12 @@ pub fn shown(url: &Url) -> String {
 pub type SecretData = BTreeMap<String, Vec<u8>>;
 
 impl Source {
-    /// What a spec comes to, with the Secrets of `secretRef` and `certSecretRef`.
+    /// Builds a source from a spec and the Secrets that its `secretRef` and `certSecretRef` name.
     ///
     /// # Errors
     ///
-    /// Terminal: UnsupportedRepositoryType, InvalidRepositoryUrl or InvalidCredentials. No message repeats
-    /// any of the url or of a Secret's values.
+    /// Terminal: UnsupportedRepositoryType, InvalidRepositoryUrl or InvalidCredentials. Messages never quote the URL or
+    /// a Secret's values.
     pub fn of(
         spec: &RepositorySpec,
         credentials: Option<&SecretData>,
@@ -229,8 +229,8 @@ fn read_url(spec: &RepositorySpec) -> Result<(Protocol, Url), Failure> {
     }
 }
 
-/// Whether what follows `://` seems to hold a user name or password. One with a slash in it makes its url's
-/// `@` part of the path: so a path's `@` is believed only behind a full host name without a port.
+/// Whether the text after `://` seems to contain credentials. A slash in a password moves the `@` into the path. So an
+/// `@` in the path is accepted only after a host name that has a dot and no port.
 fn holds_user(rest: &str) -> bool {
     let end = rest.find(['/', '?', '#', '\\']).unwrap_or(rest.len());
     let (authority, behind) = rest.split_at(end);
@@ -239,7 +239,7 @@ fn holds_user(rest: &str) -> bool {
     authority.contains('@') || (behind.contains('@') && !plain)
 }
 
-/// Checks what a registry wants of a name, and chooses between https and plain http.
+/// Validates an OCI URL, and chooses between https and plain HTTP.
 fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
     if url.query().is_some() {
         return Err(invalid("an oci url can't have a query"));
@@ -256,7 +256,7 @@ fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
         ));
     }
     url.set_path(&path);
-    // The name that everybody uses is not the host that answers.
+    // Docker Hub's API is not served at `docker.io`.
     if url
         .host_str()
         .is_some_and(|host| DOCKER_HUB.contains(&host))
@@ -264,13 +264,13 @@ fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
         let _ = url.set_host(Some(DOCKER_HUB[0]));
     }
     if spec.plain_http.unwrap_or_else(|| is_loopback(&url)) {
-        // The one scheme becomes the other: both are of the kind that can.
+        // Changing https to http can't fail.
         let _ = url.set_scheme("http");
     }
     Ok(url)
 }
 
-/// Whether a registry may have a repository of that name (distribution specification).
+/// Whether `name` is a valid repository name according to the OCI distribution specification.
 #[must_use]
 pub fn is_repository_name(name: &str) -> bool {
     name.len() <= 255 && name.split('/').all(is_component)
@@ -335,7 +335,7 @@ fn digest(
         "url": spec.url,
         "charts": charts,
         "insecureSkipVerify": spec.insecure_skip_verify.unwrap_or(false),
-        // What plainHTTP comes to depends on the host.
+        // Use the resulting scheme, because the default of plainHTTP depends on the host.
         "scheme": url.scheme(),
         "credentials": credentials.map(content),
         "certificates": certificates.map(content),

@@ -1,26 +1,26 @@
-//! Versions of charts: read loosely, ordered by what they mean, kept as they are spelled.
+//! Parses chart versions leniently, orders them semantically, and keeps their original spelling.
 
 use std::cmp::Ordering;
 
 use semver::{BuildMetadata, Prerelease, Version};
 
-/// Longest version that is read.
+/// Maximum length of a version, in bytes.
 const LONGEST: usize = 256;
 
-/// A version as a repository spells it, and what it means.
+/// A version with both its original spelling and its parsed form.
 ///
-/// `v1.2`, `1` and `2024.01.15` are read as 1.2.0, 1.0.0 and 2024.1.15, as Helm does. The spelling is what
-/// archives and tags are addressed by: what is normalised may not exist.
+/// As in Helm, `v1.2`, `1` and `2024.01.15` parse as 1.2.0, 1.0.0 and 2024.1.15. Archives and tags must be addressed by
+/// the original spelling, because the normalized one may not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loose {
-    /// As it is spelled.
+    /// The original spelling.
     pub text: String,
-    /// What it means.
+    /// The normalized semantic version.
     pub parsed: Version,
 }
 
 impl Loose {
-    /// Reads a version; none if it is not one even loosely.
+    /// Parses a version leniently. Returns `None` if it is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         if text.len() > LONGEST {
@@ -56,7 +56,7 @@ impl Loose {
         })
     }
 
-    /// Whether it is a prerelease.
+    /// Whether the version has a prerelease suffix, such as `-rc.1`.
     #[must_use]
     pub fn is_prerelease(&self) -> bool {
         !self.parsed.pre.is_empty()
@@ -64,7 +64,7 @@ impl Loose {
 }
 
 impl Ord for Loose {
-    /// By what they mean; those that mean the same by their spelling, so that the order is total.
+    /// Compares by semantic precedence, then by spelling, so that the order is total.
     fn cmp(&self, other: &Self) -> Ordering {
         let meaning = self.parsed.cmp_precedence(&other.parsed);
         meaning.then_with(|| self.text.cmp(&other.text))

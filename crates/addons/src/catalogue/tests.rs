@@ -1,4 +1,4 @@
-//! What is kept of a repository, and what its AddonCharts say.
+//! Tests which versions a catalogue keeps, and the AddonChart specs built from it.
 
 use super::*;
 use windlass_api::Time;
@@ -208,13 +208,13 @@ fn what_is_in_use_stays_although_the_repository_does_not_offer_it_any_more() {
         Some(Unavailable::RemovedFromRepository)
     );
     assert_eq!(after.latest.as_deref(), Some("2.0.0"));
-    // Nothing else keeps it.
+    // The version is dropped once it is no longer in use.
     let later = chart_spec("stable", "web", Some(&now), Some(&after), &[]);
     assert_eq!(spelled(&later.versions), ["3.0.0-rc.1", "2.0.0"]);
-    // The whole chart is gone.
+    // The whole chart was removed from the repository.
     let gone = chart_spec("stable", "web", None, Some(&before), &["1.0.0".to_owned()]);
     assert_eq!(spelled(&gone.versions), ["1.0.0"]);
-    // Offered again.
+    // The repository has the version again.
     let again = chart_spec(
         "stable",
         "web",

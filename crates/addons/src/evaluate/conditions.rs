@@ -1,4 +1,4 @@
-//! The four conditions, each an ordered choice.
+//! Computes the four conditions of an AddonRepository. For each, the first case that applies wins.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use windlass_api::conditions::Status;
@@ -17,7 +17,7 @@ const SYNC_FAILED: &str = "SyncFailed";
 const CATALOGUE_FAILED: &str = "CatalogUpdateFailed";
 const NOT_READ: &str = "The repository is not read while spec.suspend is true.";
 
-/// Why something is so: reason and message.
+/// The reason and message of a condition.
 #[derive(Clone, Debug)]
 struct Why {
     reason: String,
@@ -33,7 +33,7 @@ impl Why {
     }
 }
 
-/// All that apply, in the order Ready, Synced, Reconciling, Stalled.
+/// Returns the conditions that apply, in the order Ready, Synced, Reconciling, Stalled.
 pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
     let previous = inputs.current.conditions.as_deref().unwrap_or_default();
     let build = |type_: &str, status: Status, why: Why| {
@@ -83,7 +83,7 @@ fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
     }
     match &inputs.attempt {
         Attempt::None => {
-            // The next attempt takes it away; while suspended there is none, and what stood was not of one.
+            // Keep Stalled until the next attempt. Drop it while suspended, because no attempt would ever clear it.
             let stood = inputs.stored(STALLED).filter(|stored| {
                 !inputs.suspended
                     && is(Some(stored), Status::True)
@@ -98,7 +98,7 @@ fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
         Attempt::Failed(Failure::Transient { message, .. } | Failure::Mismatch(message))
             if failures >= MAX_FAILURES =>
         {
-            // No number: a terminal failure uses them all up, and none is counted beyond the fifth.
+            // The message has no count: the counter stops at five, and a terminal failure sets it to five.
             let message = format!("Attempts keep failing. Last error: {message}");
             Some(Why::new("RetriesExceeded", message))
         }
@@ -160,8 +160,8 @@ fn reconciling(
     if ready == Status::True && is(synced, Status::True) {
         return None;
     }
-    // The catalogue is not what the repository offers. Why not stands in Synced, in the same words also in the
-    // passes between two attempts: no write.
+    // The catalogue is out of sync. Reuse the message of Synced, which stays the same between attempts, so that the
+    // status isn't written again.
     let not_synced = synced.filter(|synced| !is(Some(synced), Status::True));
     let cause = not_synced.map_or(&why_ready.message, |synced| &synced.message);
     if inputs.suspended {

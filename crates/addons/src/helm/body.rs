@@ -1,4 +1,4 @@
-//! The body of an answer as a thread reads it: from a channel, unpacked, counted and hashed.
+//! Reads a response body from a channel on the parser thread, and decompresses, counts and hashes it.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -7,18 +7,18 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::mpsc::Receiver;
 use windlass_status::Digest;
 
-/// How many chunks lie between the connection and the parser.
+/// The number of chunks buffered between the connection and the parser.
 pub(super) const CHUNKS: usize = 4;
 
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-/// A piece of a body, or the word that it is complete: a channel that closes without has broken off.
+/// A part of a body, or its end. If the channel closes without `End`, the body is truncated.
 pub(super) enum Chunk {
     Bytes(Vec<u8>),
     End,
 }
 
-/// Reads what comes through a channel.
+/// A blocking reader over a channel of chunks.
 pub(super) struct Body {
     chunks: Receiver<Chunk>,
     chunk: Vec<u8>,
@@ -65,7 +65,7 @@ impl BufRead for Body {
     }
 }
 
-/// A body whose first bytes were looked at.
+/// The bytes that were read to detect gzip, followed by the rest of the body.
 type Start = io::Chain<io::Cursor<Vec<u8>>, Body>;
 
 enum Packing {
@@ -73,7 +73,7 @@ enum Packing {
     Gzip(Box<MultiGzDecoder<BufReader<Start>>>),
 }
 
-/// The document in a body: unpacked if it begins as gzip does, no longer than its limit.
+/// A reader that decompresses the body if it starts with the gzip magic bytes, and enforces the size limit.
 pub(super) struct Decoded {
     packing: Packing,
     hasher: Sha256,
@@ -84,7 +84,7 @@ pub(super) struct Decoded {
 impl Decoded {
     /// # Errors
     ///
-    /// If the body breaks off at its very beginning.
+    /// If reading the first bytes of the body fails.
     pub(super) fn new(mut body: Body, limit: u64) -> io::Result<Self> {
         let mut start = Vec::new();
         while start.len() < GZIP.len() {
@@ -111,12 +111,12 @@ impl Decoded {
         })
     }
 
-    /// Whether the document is longer than its limit.
+    /// Whether the document exceeds the size limit.
     pub(super) fn is_over(&self) -> bool {
         self.bytes > self.limit
     }
 
-    /// Digest and size of what was read.
+    /// Returns the digest and size of the bytes read.
     pub(super) fn finish(self) -> (Digest, u64) {
         (Digest::of_hash(self.hasher.finalize().into()), self.bytes)
     }

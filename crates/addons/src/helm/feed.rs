@@ -1,7 +1,7 @@
-//! From a document's bytes to its pieces: JSON if it begins with `{`, else YAML.
+//! Parses a document into a stream of [`Piece`]s. The document is JSON if it starts with `{`, and YAML otherwise.
 //!
-//! References (`*name`) to scalars are followed. Those to maps and lists are not: nothing that a document
-//! repeats is ever unfolded, however it is nested.
+//! YAML aliases (`*name`) of scalars are resolved. Aliases of maps and lists are never expanded, so nested aliases
+//! can't inflate a document.
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -14,18 +14,17 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visi
 
 use super::index::{Index, IndexError, Piece};
 
-/// Longest scalar or other stretch without structure, in characters: it has to be in memory as a whole.
+/// Maximum number of bytes between two parser events. A scalar has to fit in memory as a whole.
 const LONGEST: usize = 1024 * 1024;
 const BUFFER: usize = 64 * 1024;
-/// How deep the YAML parser goes by itself; the index stops earlier.
+/// The YAML parser's nesting limit. [`Index`] has a lower one.
 const DEEPEST: usize = 128;
-/// Most references in one document.
+/// Maximum number of aliases in one document.
 const REFERENCES: usize = 1000;
-/// Most characters of the scalars that are remembered for them.
+/// Maximum total size of the anchored scalars that are stored for aliases, in bytes.
 const REMEMBERED: usize = 256 * 1024;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Feeds a document to an index.
 pub(super) fn feed(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let mut document = BufReader::with_capacity(BUFFER, document);
     let first =
@@ -38,7 +37,8 @@ pub(super) fn feed(document: impl Read, index: &mut Index<'_>) -> Result<(), Ind
     }
 }
 
-/// The first byte that is no space; what is before it stays, for it may be indentation.
+/// Peeks at the first byte that is not whitespace. Whitespace in the same buffer is kept, because it may be
+/// indentation.
 fn first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
     if document.fill_buf()?.starts_with(BYTE_ORDER_MARK) {
         document.consume(BYTE_ORDER_MARK.len());
@@ -112,7 +112,7 @@ fn scalar(text: &str, style: ScalarStyle) -> Piece<'_> {
     }
 }
 
-/// What the parser says, with the innermost cause where that is one of reading.
+/// Returns the parser's error message, or the underlying message for an I/O error.
 fn explain(error: &ScanError) -> String {
     match error.kind() {
         ErrorKind::InputIo { error } => error.message().to_owned(),
@@ -120,7 +120,7 @@ fn explain(error: &ScanError) -> String {
     }
 }
 
-/// Characters of a document in UTF-8.
+/// Decodes a document as UTF-8, one character at a time.
 struct Chars<R> {
     document: Watched<R>,
 }
@@ -163,7 +163,7 @@ fn unreadable(error: io::Error) -> ErrorKind {
     }
 }
 
-/// Counts what is read between two pieces, and stops where that gets too long.
+/// A reader that fails if more than [`LONGEST`] bytes are read between two parser events.
 struct Watched<R> {
     document: R,
     stretch: Rc<Cell<usize>>,
@@ -179,7 +179,7 @@ impl<R> Watched<R> {
 }
 
 impl<R: Read> Watched<R> {
-    /// The next byte; none at the end.
+    /// Returns the next byte, or `None` at the end.
     fn byte(&mut self) -> Option<io::Result<u8>> {
         let mut byte = [0];
         match self.read(&mut byte) {

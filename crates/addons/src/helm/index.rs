@@ -1,4 +1,4 @@
-//! What the pieces of an index mean: a state machine that takes them one by one and hands entries over.
+//! A state machine that turns the parser events of an index into catalogue entries.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -7,33 +7,33 @@ use windlass_api::text::start_chars;
 use crate::catalogue::{Catalogue, Collector, Entry, InUse, is_chart_name};
 use crate::version::Loose;
 
-/// How deep an index may be nested; real ones need ten levels at most.
+/// Maximum nesting depth. Real indexes need at most ten levels.
 const DEEPEST: usize = 64;
-/// Most urls of a version.
+/// Maximum number of URLs kept per version.
 const URLS: usize = 4;
-/// Longest url that is kept, in bytes.
+/// Maximum length of a URL, in bytes. Longer URLs are dropped.
 const URL: usize = 2048;
-/// Longest text of a version that is kept, in characters.
+/// Maximum length of a version's text fields, in characters.
 const TEXT: usize = 256;
-/// Longest description, in characters.
+/// Maximum length of a description, in characters.
 const DESCRIPTION: usize = 500;
-/// Longest digest, in characters.
+/// Maximum length of a digest, in characters.
 const DIGEST: usize = 140;
 
-/// A piece of a YAML or JSON document. In a map, keys and values come by turns.
+/// A parser event of a YAML or JSON document. In a map, keys and values alternate.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Piece<'a> {
     Map,
     List,
     End,
-    /// A scalar in its own spelling.
+    /// A scalar, exactly as written.
     Text(&'a str),
     Null,
-    /// A reference to what is not remembered.
+    /// A YAML alias that could not be resolved.
     Unknown,
 }
 
-/// Why there is no catalogue.
+/// The reason why an index was rejected.
 #[derive(Debug)]
 pub(super) enum IndexError {
     NoIndex(String),
@@ -46,7 +46,7 @@ impl IndexError {
     }
 }
 
-/// A container that is open. In maps: the key whose value comes next, if one has come.
+/// An open map or list. A map's frame holds the key whose value comes next, once that key has been read.
 enum Frame {
     Root(Option<RootKey>),
     Entries(Option<Option<String>>),
@@ -76,33 +76,33 @@ enum Field {
     Removed,
     Type,
     Urls,
-    /// YAML's `<<`.
+    /// The YAML merge key `<<`.
     Merge,
     Other,
 }
 
-/// An entry as far as it has come.
+/// A partially parsed entry.
 #[derive(Default)]
 struct Draft {
     entry: Entry,
     name: Option<String>,
     removed: bool,
     bad: bool,
-    /// More of it is behind a reference that was not remembered.
+    /// The entry merges in fields from an unresolved alias.
     merges_unknown: bool,
 }
 
-/// How many versions of each chart are kept, and which ones besides.
+/// Which versions of each chart to keep: the newest `max_versions`, plus those in use.
 #[derive(Clone, Copy)]
 pub(super) struct Kept<'a> {
     pub(super) max_versions: usize,
     pub(super) in_use: &'a InUse,
 }
 
-/// Reads an index from its pieces.
+/// Builds a catalogue from parser events.
 pub(super) struct Index<'a> {
     kept: Kept<'a>,
-    /// Of the charts before the present one: finished, they take half the memory.
+    /// The charts before the current one. A finished chart needs half as much memory as one in the collector.
     catalogue: Catalogue,
     collector: Collector<'a>,
     wanted: Option<&'a [String]>,
@@ -113,7 +113,7 @@ pub(super) struct Index<'a> {
     has_version: bool,
     has_entries: bool,
     has_null_entries: bool,
-    /// Whether any of its entries is a list, and whether any is none.
+    /// Whether any value under `entries` is a list. `has_other` is set if any value is not.
     has_list: bool,
     has_other: bool,
     chart: String,
@@ -143,7 +143,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// Takes the next piece. What follows the end of the first document is not looked at.
+    /// Processes the next event. Ignores everything after the first document.
     pub(super) fn take(&mut self, piece: Piece<'_>) -> Result<(), IndexError> {
         if self.ended {
             return Ok(());
@@ -163,11 +163,11 @@ impl<'a> Index<'a> {
         Ok(())
     }
 
-    /// The catalogue, if that was an index and it was whole.
+    /// Returns the catalogue, or an error if the document was incomplete or not an index.
     pub(super) fn finish(mut self) -> Result<Catalogue, IndexError> {
         self.finish_chart();
         let missing = match (self.ended, self.has_version, self.has_entries) {
-            // Only one that has no entries offers nothing.
+            // An empty repository has no entries. If all entries are malformed, the index is invalid.
             (true, true, true) if self.has_other && !self.has_list => {
                 "none of its entries is a list of versions"
             }
@@ -180,7 +180,7 @@ impl<'a> Index<'a> {
         Err(IndexError::no_index(missing))
     }
 
-    /// What a piece means where it stands; for a container, what it is.
+    /// Interprets an event in the current frame. Returns the frame to open if the event starts a relevant map or list.
     fn within(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
         let Some(frame) = self.open.last_mut() else {
             return match piece {
@@ -230,7 +230,7 @@ impl<'a> Index<'a> {
                 self.has_entries = true;
                 return Some(Frame::Entries(None));
             }
-            // It may also be the end of a text that was cut off: what follows tells.
+            // A file truncated after `entries:` also parses as null, so accept null only if another key follows.
             (RootKey::Entries, Piece::Null) => self.has_null_entries = true,
             _ => {}
         }
@@ -317,8 +317,8 @@ impl<'a> Index<'a> {
         Ok(())
     }
 
-    /// Whether no newer version of the chart has come yet. Only the newest one's description is shown, and
-    /// those of all would take more memory than all else that is kept.
+    /// Whether the entry is the chart's newest version so far. Only the newest description is shown, and keeping all of
+    /// them would take more memory than the rest of the catalogue.
     fn is_newest(&mut self, entry: &Entry) -> bool {
         let version = Loose::parse(&entry.version.version);
         let newest = version >= self.newest;
@@ -367,7 +367,7 @@ impl Field {
         }
     }
 
-    /// Whether a version that lacks it would be another one, or none.
+    /// Whether ignoring this field would change the version or make it unusable.
     fn is_vital(self) -> bool {
         matches!(
             self,
@@ -375,7 +375,7 @@ impl Field {
         )
     }
 
-    /// In words.
+    /// Describes the field for an error message.
     fn what(self) -> &'static str {
         match self {
             Self::Version => "a version's number",
@@ -391,7 +391,7 @@ impl Draft {
         match (field, piece) {
             (Field::Merge, Piece::Unknown) => self.merges_unknown = true,
             (Field::Other | Field::Merge, _) | (_, Piece::Null) => {}
-            // Of the others it is as if it were not said.
+            // An unresolved alias is an error in a vital field. Other fields are treated as absent.
             (_, Piece::Unknown) if field.is_vital() => is_known(piece, field.what())?,
             (_, Piece::Unknown) => {}
             (Field::Urls, Piece::List) => return Ok(Some(Frame::Urls)),
@@ -402,7 +402,7 @@ impl Draft {
         Ok(None)
     }
 
-    /// What it can't do without, and has not said itself.
+    /// Returns the first required field that the entry doesn't set itself.
     fn lacks(&self) -> Option<Field> {
         let version = &self.entry.version;
         if version.version.is_empty() {
@@ -420,7 +420,7 @@ impl Draft {
         let flag = || text.eq_ignore_ascii_case("true").then_some(true);
         match field {
             Field::Name => self.name = Some(start_chars(text, TEXT).to_owned()),
-            // One character more than fits: such a version is refused, not cut.
+            // Keep one character more than the limit, so that an overlong version is rejected instead of truncated.
             Field::Version => version.version = start_chars(text, TEXT + 1).to_owned(),
             Field::Description => self.entry.description = kept(DESCRIPTION),
             Field::AppVersion => version.app_version = kept(TEXT),
@@ -448,7 +448,7 @@ impl Draft {
     }
 }
 
-/// What charts or versions are behind a reference is not known: nothing may be pruned for want of them.
+/// Rejects an unresolved alias. It may hide charts or versions, which must not be pruned as if they had been removed.
 fn is_known(piece: Piece<'_>, what: &str) -> Result<(), IndexError> {
     match piece {
         Piece::Unknown => Err(IndexError::no_index(format!(
@@ -465,7 +465,7 @@ fn text(piece: Piece<'_>) -> Option<String> {
     }
 }
 
-/// A time of RFC 3339, to the second; none for what is not one.
+/// Parses an RFC 3339 timestamp and truncates it to seconds.
 fn time(text: &str) -> Option<Time> {
     let time: Timestamp = text.parse().ok()?;
     Timestamp::from_second(time.as_second()).ok().map(Time)

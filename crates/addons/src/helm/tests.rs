@@ -1,4 +1,4 @@
-//! Documents and what they come to.
+//! Tests the parsing of index documents.
 
 use windlass_api::addon::ChartVersion;
 
@@ -28,12 +28,12 @@ fn refusal(document: &str) -> String {
     }
 }
 
-/// An index with one chart, whose list of versions is this YAML.
+/// Builds an index with one chart, `app`, whose versions are the given YAML.
 fn app(versions: &str) -> String {
     format!("apiVersion: v1\nentries:\n  app: {versions}\n")
 }
 
-/// What becomes of one version with these fields.
+/// Parses a single version with the given extra fields.
 fn version(fields: &str) -> ChartVersion {
     let document = app(&format!("[{{version: 1.0.0, {fields}}}]"));
     let mut catalogue = catalogue(&document);
@@ -159,7 +159,7 @@ fn long_texts_are_cut_and_long_urls_left_out() {
     assert_eq!(version.urls, Some(vec!["short.tgz".to_owned()]));
 }
 
-/// A chart's versions in YAML, how many of them are kept, how many skipped.
+/// Each row has a chart's versions as YAML, the number kept and the number skipped.
 #[test]
 fn bad_entries_are_left_out_and_counted_and_the_rest_is_kept() {
     let rows = [
@@ -282,7 +282,7 @@ fn what_is_no_index_is_refused() {
         ("apiVersion: v1\nentries: []\n", "no entries"),
         ("apiVersion: v1\nentries: text\n", "no entries"),
         ("apiVersion: v1\nentries: *x\n", ""),
-        // What offers nothing says so with no entries at all.
+        // An index whose entries are all malformed is invalid, not empty.
         (
             "apiVersion: v1\nentries: {a: text, b: 1}\n",
             "list of versions",
@@ -334,13 +334,13 @@ fn references_are_followed_to_scalars_and_never_unfolded() {
         let before = vec![format!("*a{}", level - 1); 10].join(", ");
         bomb += &format!("a{level}: &a{level} [{before}]\n");
     }
-    // What is behind it is not known, and nothing may be pruned for want of it.
+    // The alias may hide versions, so the index is rejected and nothing is pruned.
     let document = bomb + &app("[{version: 1.0.0}, *a49]");
     let found = parse(document.as_bytes(), None);
     assert!(matches!(found, Err(IndexError::NoIndex(_))), "{found:?}");
 }
 
-/// A version that is not understood for want of what a reference stands for is no version that is gone.
+/// A version that can't be parsed because of an unresolved alias must not be treated as removed.
 #[test]
 fn a_reference_that_is_not_followed_drops_no_version() {
     let parsed = |versions: &str| {

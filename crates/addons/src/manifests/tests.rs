@@ -93,7 +93,7 @@ fn where_objects_live() {
                {group: own.io, scope: Cluster, names: {kind: Wide}}}";
     let discovery = |group: &str, kind: &str| match (group, kind) {
         ("hub.io", "Wide") => Some(KindScope::Cluster),
-        // What is built in, or comes with the chart, is better known.
+        // Built-in kinds and the chart's CRDs take precedence over discovery.
         ("own.io", "Wide") | ("", "Namespace") => Some(KindScope::Namespaced),
         _ => None,
     };

@@ -1,5 +1,4 @@
-//! What a registry asks of who wants to read it: the `WWW-Authenticate` header (RFC 9110, 11.6.1), and
-//! which token endpoints are asked.
+//! Parses a registry's `WWW-Authenticate` header (RFC 9110, 11.6.1), and decides which token endpoints are allowed.
 
 use std::net::IpAddr;
 
@@ -7,28 +6,28 @@ use url::{Host, Url};
 
 use crate::http;
 
-/// One way to prove who we are.
+/// An authentication scheme that a registry offers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Challenge {
     /// User name and password.
     Basic,
-    /// A token, from the endpoint named.
+    /// A token from the given endpoint.
     Bearer(Bearer),
 }
 
-/// Where a token is to be had, and for what.
+/// The parameters of a Bearer challenge.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Bearer {
-    /// Address of the token endpoint, as the registry spells it.
+    /// The URL of the token endpoint, as the registry sent it.
     pub realm: String,
-    /// Name of the registry, for the token endpoint.
+    /// The registry's name, to pass to the token endpoint.
     pub service: Option<String>,
-    /// What the registry wants a token for.
+    /// The scope that the registry requires.
     pub scope: Option<String>,
 }
 
-/// The challenge to answer, out of all values of the header; Bearer before Basic, as the narrower one. None
-/// if there is none that we can answer.
+/// Picks a challenge from all `WWW-Authenticate` values, or returns `None` if none is supported. Prefers Bearer to
+/// Basic, because a token has a narrower scope.
 pub fn choose<'a>(headers: impl Iterator<Item = &'a str>) -> Option<Challenge> {
     let mut basic = false;
     for header in headers {
@@ -60,7 +59,7 @@ fn bearer(params: Params) -> Option<Bearer> {
     (!found.realm.is_empty()).then_some(found)
 }
 
-/// Schemes and their parameters; what can't be read is passed over.
+/// Parses a header into schemes and their parameters. Skips malformed parts.
 fn schemes(header: &str) -> Vec<(&str, Params)> {
     let mut found: Vec<(&str, Params)> = Vec::new();
     let mut rest = header;
@@ -71,7 +70,7 @@ fn schemes(header: &str) -> Vec<(&str, Params)> {
         }
         let (name, after) = token(rest);
         if name.is_empty() {
-            // Not a token: up to the next comma nothing makes sense.
+            // This is not a valid token, so skip to the next comma.
             rest = rest.find(',').map_or("", |at| rest.get(at..).unwrap_or(""));
             continue;
         }
@@ -114,11 +113,11 @@ fn value_of(text: &str) -> (String, &str) {
     (value, chars.as_str())
 }
 
-/// The token endpoint, if it may be asked; otherwise why not.
+/// Parses the URL of a token endpoint, or returns the reason why it is not allowed.
 ///
-/// It may be any host that the registry names, as every registry does it; but over https unless the registry
-/// itself is plain, never a link-local address (a cloud's metadata), and a loopback address only for a
-/// registry that is there too.
+/// The endpoint may be on any host, because registries commonly use a separate one. It must use https unless the
+/// registry uses plain HTTP. It must not be link-local (cloud metadata), and may be a loopback address only if the
+/// registry is one.
 pub fn realm(text: &str, registry: &Url) -> Result<Url, &'static str> {
     let url = Url::parse(text).map_err(|_| "is not valid")?;
     if !url.username().is_empty() || url.password().is_some() {
@@ -133,8 +132,7 @@ pub fn realm(text: &str, registry: &Url) -> Result<Url, &'static str> {
     Ok(url)
 }
 
-/// Whether a host that a server named may be asked: never a link-local one, and a loopback address only if
-/// the server itself is there; otherwise why not.
+/// Checks a URL that `server` has supplied. Rejects link-local hosts, and loopback hosts unless `server` is one too.
 pub fn reachable(url: &Url, server: &Url) -> Result<(), &'static str> {
     if url.host().is_none() {
         return Err("has no host");
@@ -156,7 +154,7 @@ fn address(url: &Url) -> Option<IpAddr> {
     }
 }
 
-/// Whether a url's host is this machine.
+/// Whether a URL's host is a loopback address or `localhost`.
 #[must_use]
 pub fn is_loopback(url: &Url) -> bool {
     match address(url) {
@@ -165,8 +163,8 @@ pub fn is_loopback(url: &Url) -> bool {
     }
 }
 
-/// What to ask a token for: to pull from the repository, and what else the registry wants for it, as long
-/// as that is only reading (Azure wants `metadata_read` for a list of tags).
+/// Builds the scope for a token request: `pull`, plus `metadata_read` if the registry requires it. Azure does so for
+/// listing tags. The scope never includes write access.
 #[must_use]
 pub fn scope(repository: &str, wanted: Option<&str>) -> String {
     let mut actions = vec!["pull"];
@@ -237,7 +235,7 @@ mod tests {
                 &["Bearer realm=\"a \\\"b\\\", c\", scope=\"repository:a:pull,push\""],
                 bearer("a \"b\", c", None, Some("repository:a:pull,push")),
             ),
-            // A Bearer challenge without a realm can't be answered.
+            // A Bearer challenge without a realm is unusable.
             (&["Bearer service=\"x\""], None),
             (&["Bearer service=\"x\", Basic"], Some(Challenge::Basic)),
             (
@@ -311,7 +309,7 @@ mod tests {
                 "https://localhost/",
                 Err("is a loopback address"),
             ),
-            // The same number, written in another way.
+            // 169.254.169.254 in hexadecimal.
             (
                 "http://registry.corp",
                 "http://0xa9fea9fe/",
@@ -348,7 +346,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn a_challenge_is_found_whatever_stands_before_it(before in "[a-z=\"\\\\ ,;]{0,40}") {
-            // An open quotation takes what comes next with it; in a header of its own nothing does.
+            // An unclosed quote swallows the rest of its header, but must not affect the next header.
             let headers = [before.as_str(), "Bearer realm=\"https://auth.example/\""];
             let found = choose(headers.into_iter());
             proptest::prop_assert!(matches!(found, Some(Challenge::Bearer(_))));

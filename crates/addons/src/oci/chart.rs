@@ -1,4 +1,4 @@
-//! One chart of a registry: its tags, and what stands under those that are kept.
+//! Reads one chart from a registry: lists its tags, and fetches the details of the versions that are kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,39 +18,36 @@ use crate::catalogue::{Entry, Skipped};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer};
 
-/// What a chart's repository holds.
+/// The result of reading one chart.
 #[derive(Default)]
 pub struct Found {
-    /// Its versions.
     pub entries: Vec<Entry>,
-    /// Tags that are no versions.
+    /// Tags that are not versions.
     pub skipped: Skipped,
-    /// How many versions could not be looked at.
+    /// The number of versions whose details were not fetched.
     pub pending: usize,
-    /// Why the last of them could not.
+    /// The last error for a pending version.
     pub cause: Option<Failure>,
 }
 
-/// What became of one tag.
+/// The result of inspecting one tag.
 enum Seen {
-    /// It is gone since the list was made.
+    /// The tag was deleted after the tags were listed.
     Gone,
-    /// A chart of another version stands there: the tag is one more name of it.
+    /// The tag points to a chart with a different version.
     Alias,
-    /// It is known what it is.
     Entry(Entry),
-    /// It is not known what it is, and why, if it was asked for at all.
+    /// The details were not fetched. Holds the error if a request failed.
     Pending(Option<Failure>),
 }
 
-/// What stands under a tag.
+/// The artifact that a tag points to.
 enum Content {
     Chart(Manifest),
     Other,
 }
 
 impl Pass<'_> {
-    /// Reads one chart.
     pub async fn chart(
         &self,
         repository: Repository<'_>,
@@ -89,7 +86,7 @@ impl Pass<'_> {
                 Ok::<_, Failure>((tag, seen))
             }
         };
-        // Collected first: see `read`.
+        // Collect the futures first, so that the stream is Send.
         let inspections: Vec<_> = kept.iter().enumerate().map(inspect).collect();
         let seen: Vec<_> = stream::iter(inspections)
             .buffered(AT_ONCE)
@@ -101,13 +98,13 @@ impl Pass<'_> {
             }
             found.take(tag, seen, known);
         }
-        // They make the number of those that are left out come true; should there be room for one after all,
-        // since another is gone, the next reading looks at it.
+        // Add the remaining tags, so that the collector counts them as omitted. If one fits after all because another
+        // tag is gone, it stays pending until the next read.
         found.entries.extend(rest.into_iter().map(pending));
         Ok(found)
     }
 
-    /// All tags.
+    /// Lists all tags, following pagination links.
     async fn tags(&self, repository: &Repository<'_>, chart: &str) -> Result<Vec<String>, Failure> {
         let mut page = repository.url("tags/list")?;
         page.set_query(Some("n=1000"));
@@ -206,17 +203,17 @@ impl Pass<'_> {
         };
         match (answer.status(), digest_of(&answer)) {
             (200, Some(digest)) if version.digest.as_deref() == Some(digest) => Ok(same()),
-            // Moved, or a registry that has no HEAD or no digest to show.
+            // The tag has moved, or the registry doesn't support HEAD or sends no digest.
             (200 | 405, _) => self.resolve(repository, tag).await,
             (404, _) => Ok(Seen::Gone),
             _ => {
-                // What is known of it stays true as far as anybody knows.
+                // Keep the known data, because nothing shows that it has changed.
                 if_passing(self.refusal(repository, answer).await).map(|_| same())
             }
         }
     }
 
-    /// Looks at the digest of a tag alone, which costs no pull.
+    /// Fetches only a tag's digest, which doesn't count as a pull.
     async fn named(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
         if !self.may_inspect() {
             return Ok(Seen::Pending(None));
@@ -240,7 +237,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Looks at a tag anew.
+    /// Fetches a tag's manifest and Chart.yaml, if the limits allow it.
     async fn resolve(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
         if !self.may_inspect() {
             return Ok(Seen::Pending(None));
@@ -278,7 +275,7 @@ impl Pass<'_> {
         Ok(Seen::Entry(entry))
     }
 
-    /// Chart.yaml; empty if it is too large or makes no sense.
+    /// Fetches Chart.yaml. Returns empty metadata if it is too large or malformed.
     async fn metadata(
         &self,
         repository: &Repository<'_>,
@@ -321,7 +318,7 @@ impl Found {
         match seen {
             Seen::Gone | Seen::Alias => {}
             Seen::Entry(mut entry) => {
-                // Which version it is from is not recorded; it is the newest one's word, or was.
+                // Descriptions aren't stored per version, so fall back to the chart's previous description.
                 if entry.description.is_none() {
                     entry.description.clone_from(&known.description);
                 }
@@ -338,14 +335,14 @@ impl Found {
     }
 }
 
-/// A version that was not looked at.
+/// Creates an entry that is marked as pending.
 fn pending(tag: Tag) -> Entry {
     let mut entry = bare(tag);
     entry.version.unavailable = Some(Unavailable::ResolvePending);
     entry
 }
 
-/// A version of which only the tag is known.
+/// Creates an entry that has only a version.
 fn bare(tag: Tag) -> Entry {
     Entry {
         version: ChartVersion {
@@ -356,7 +353,8 @@ fn bare(tag: Tag) -> Entry {
     }
 }
 
-/// One tag's failure: a refusal ends the reading, anything else only leaves the tag as it is.
+/// Classifies the failure of one tag. An authentication error is returned as `Err` and fails the read. Any other
+/// failure is returned as `Ok` and affects only that tag.
 fn if_passing(failure: Failure) -> Result<Failure, Failure> {
     match failure.fault() {
         Some(Fault::AuthenticationFailed) => Err(failure),
@@ -385,7 +383,7 @@ fn digest_of(answer: &Answer) -> Option<&str> {
     answer.header("docker-content-digest")
 }
 
-/// Reads a manifest, and whether it is the one that the registry says it is.
+/// Reads a manifest, and checks it against the digest that the registry reports.
 async fn read_manifest(
     repository: &Repository<'_>,
     answer: Answer,
@@ -407,7 +405,7 @@ async fn read_manifest(
     Ok((digest, content))
 }
 
-/// The manifest of a chart: this one, or the first chart's of an index.
+/// Parses `body` as a chart manifest. If it is an image index, fetches the first chart manifest that it lists.
 pub async fn chart_in(
     repository: &Repository<'_>,
     body: &[u8],

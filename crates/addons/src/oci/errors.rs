@@ -1,5 +1,5 @@
-//! What a registry's answer comes to when it is a failure: the status decides, and the error in the body tells the
-//! cause.
+//! Converts a registry's error response into a [`Failure`]. The status code decides the kind of failure, and the body
+//! adds the cause.
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -8,22 +8,21 @@ use windlass_api::text::shortened;
 use crate::failure::Failure;
 use crate::http::{self, Answer};
 
-/// Most of an error's body that is read.
+/// Maximum number of bytes read from an error body.
 const MOST: usize = 64 << 10;
-/// Most bytes of it that are shown.
+/// Maximum length of the registry's text in a message, in bytes.
 const SHOWN: usize = 200;
-/// Shorter texts are not looked for: hiding them would hide half of every message.
+/// Shorter secrets are not redacted, because they would match ordinary text.
 const SHORTEST_SECRET: usize = 4;
 
-/// Codes that may pass whatever status they come with.
+/// Error codes that are transient regardless of the HTTP status.
 const PASSING: [&str; 3] = ["TOOMANYREQUESTS", "UNAVAILABLE", "UNKNOWN"];
 
-/// Texts that no message may hold, should a server repeat what it was sent.
+/// Secrets to redact from messages, in case a server echoes them.
 #[derive(Clone, Default)]
 pub struct Secrets(Vec<String>);
 
 impl Secrets {
-    /// Adds one.
     pub fn add(&mut self, secret: &str) {
         if secret.len() >= SHORTEST_SECRET {
             self.0.push(secret.to_owned());
@@ -58,8 +57,8 @@ fn parse_error(body: &[u8]) -> Option<One> {
     body.errors.into_iter().next()
 }
 
-/// The failure that an answer is. The message names what was asked, the status, and the registry's own code
-/// and words.
+/// Converts an error response into a failure. The message has the URL, the status, and the registry's error code and
+/// text.
 pub async fn failure(answer: Answer, now: Timestamp, secrets: &Secrets) -> Failure {
     let base = answer.failure().unwrap_or_else(|| {
         let message = format!(

@@ -1,4 +1,4 @@
-//! Registries that have asked to be left alone: their limits are for an address, whichever repository is read.
+//! Tracks which registries are rate-limiting the hub. A limit applies to all repositories of a registry.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -10,9 +10,9 @@ use windlass_cluster::clock::{self, Instant};
 
 use crate::failure::Failure;
 
-/// For how long if they don't say.
+/// The delay if the registry sends no `Retry-After`.
 const PAUSE: Duration = Duration::from_secs(60);
-/// And at most: what a registry says may be nonsense.
+/// The maximum delay, in case the registry requests an unreasonable one.
 const LONGEST: Duration = Duration::from_hours(6);
 
 static HELD: LazyLock<Mutex<HashMap<String, Instant>>> = LazyLock::new(Mutex::default);
@@ -21,18 +21,18 @@ fn origin(url: &Url) -> String {
     url.origin().ascii_serialization()
 }
 
-/// Notes that a registry wants to be left alone.
+/// Blocks requests to a registry until the delay has passed.
 pub(super) fn hold(registry: &Url, retry_after: Option<Duration>) {
     let until = clock::monotonic() + retry_after.unwrap_or(PAUSE).min(LONGEST);
     let mut held = HELD.lock();
     held.insert(origin(registry), until);
 }
 
-/// Whether a registry may be asked.
+/// Checks that requests to a registry are not blocked.
 ///
 /// # Errors
 ///
-/// Transient while it may not: until when.
+/// Transient while they are blocked. The failure has the remaining delay.
 pub(crate) fn check(registry: &Url) -> Result<(), Failure> {
     let now = clock::monotonic();
     let mut held = HELD.lock();

@@ -1,4 +1,4 @@
-//! What stands under a tag: whether it is a Helm chart, and what it says of itself.
+//! Parses OCI manifests and the metadata of Helm charts.
 
 use std::collections::BTreeMap;
 
@@ -8,28 +8,28 @@ use windlass_api::addon::ChartVersion;
 
 /// Media type of a chart's Chart.yaml as JSON.
 pub const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
-/// Media types of a chart's archive, the first choice first.
+/// Media types of a chart's archive, in order of preference.
 pub const CONTENT: [&str; 2] = [
     "application/vnd.cncf.helm.chart.content.v1.tar+gzip",
     "application/tar+gzip",
 ];
-/// What we ask for: a manifest of either kind, and the indexes, so that a registry says what is there
-/// instead of 404.
+/// The `Accept` header for manifests. It lists OCI and Docker manifests and indexes, because a registry may return 404
+/// for a type that is not listed.
 pub const ACCEPT: &str = "application/vnd.oci.image.manifest.v1+json, \
      application/vnd.docker.distribution.manifest.v2+json, \
      application/vnd.oci.image.index.v1+json, \
      application/vnd.docker.distribution.manifest.list.v2+json";
 
-/// A blob, as a manifest points at it.
+/// A manifest's reference to a blob.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Descriptor {
-    /// What it is.
+    /// The blob's media type.
     #[serde(default)]
     pub media_type: String,
-    /// Algorithm and digest.
+    /// The blob's digest, as `algorithm:hex`.
     pub digest: String,
-    /// Bytes.
+    /// The blob's size in bytes.
     #[serde(default)]
     pub size: u64,
 }
@@ -37,13 +37,13 @@ pub struct Descriptor {
 /// The manifest of a chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {
-    /// Chart.yaml as JSON.
+    /// The blob that holds Chart.yaml as JSON.
     pub config: Descriptor,
-    /// The archive.
+    /// The blob that holds the chart archive.
     pub content: Descriptor,
-    /// `org.opencontainers.image.created`, if it is a time.
+    /// The annotation `org.opencontainers.image.created`, if it is a valid timestamp.
     pub created: Option<Time>,
-    /// `org.opencontainers.image.description`.
+    /// The annotation `org.opencontainers.image.description`.
     pub description: Option<String>,
 }
 
@@ -55,7 +55,7 @@ struct Raw {
     annotations: Option<BTreeMap<String, String>>,
 }
 
-/// Reads a manifest; none if it is no chart's: an index, other types, or nothing that can be read.
+/// Parses a chart manifest. Returns `None` for an index, another artifact type, or malformed input.
 #[must_use]
 pub fn read(body: &[u8]) -> Option<Manifest> {
     let raw: Raw = serde_json::from_slice(body).ok()?;
@@ -79,10 +79,11 @@ pub fn read(body: &[u8]) -> Option<Manifest> {
     })
 }
 
-/// Most manifests of an index that are looked at.
+/// Maximum number of manifests checked in an image index.
 const OF_AN_INDEX: usize = 8;
 
-/// Digests of the manifests in an index; none if it is no index. A chart may stand in one, like an image.
+/// Returns the manifest digests of an image index, or nothing if `body` is not one. Charts can be in an index, like
+/// images.
 #[must_use]
 pub fn index(body: &[u8]) -> Vec<String> {
     #[derive(Deserialize)]
@@ -95,19 +96,19 @@ pub fn index(body: &[u8]) -> Vec<String> {
     digests.take(OF_AN_INDEX).collect()
 }
 
-/// What Chart.yaml says, as far as a catalogue shows it.
+/// The fields of Chart.yaml that the catalogue uses.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Metadata {
-    /// Version of the chart.
+    /// The version of the chart.
     pub version: Option<String>,
-    /// In a sentence.
+    /// A one-sentence description of the chart.
     pub description: Option<String>,
-    /// Version of what is in the chart.
+    /// The version of the application in the chart.
     pub app_version: Option<String>,
-    /// Versions of Kubernetes that it runs on.
+    /// The range of supported Kubernetes versions.
     pub kube_version: Option<String>,
-    /// Not to be used any more.
+    /// Whether the chart is deprecated.
     pub deprecated: bool,
     /// `application` or `library`.
     #[serde(rename = "type")]
@@ -115,7 +116,7 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    /// Adds what it says to a version.
+    /// Copies the metadata into `version`. Drops strings of more than 256 characters.
     pub fn fill(&self, version: &mut ChartVersion) {
         let short = |text: &String| text.chars().count() <= 256;
         version.app_version = self.app_version.clone().filter(short);

@@ -1,4 +1,4 @@
-//! Asking a registry: who we are to it, what is asked again after a refusal, and what comes back.
+//! Sends authenticated requests to a registry, with token renewal and an anonymous fallback.
 
 use std::time::Duration;
 
@@ -17,17 +17,17 @@ use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
 use crate::source::{Credentials, Hidden};
 
-/// How many requests are under way at once.
+/// Maximum number of concurrent requests.
 pub const AT_ONCE: usize = 8;
-/// Most bytes of a token endpoint's answer.
+/// Maximum size of a token response, in bytes.
 const TOKEN_BYTES: usize = 1 << 20;
-/// How long a token holds if nobody says, and at the least (distribution's token specification).
+/// The default and minimum lifetime of a token in seconds, from the distribution token specification.
 const TOKEN_LIFE: u64 = 60;
-/// How often one request is sent: as whom we are given, with a fresh token, anonymously, with a fresh token;
-/// and once more for what another request has changed meanwhile.
+/// Maximum number of times that a request is sent: with the credentials, with a renewed token, anonymously, with a
+/// renewed anonymous token, and once more if a concurrent request has changed the token.
 const SENDS: usize = 5;
 
-/// A registry.
+/// A client for one registry.
 pub struct Registry<'a> {
     http: &'a Http,
     root: Url,
@@ -37,29 +37,29 @@ pub struct Registry<'a> {
     permits: Semaphore,
 }
 
-/// As whom we ask.
+/// Whether requests use the configured credentials or are anonymous.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Identity {
     Given,
     Anonymous,
 }
 
-/// What stands in the Authorization header for one repository.
+/// The authentication state of one repository.
 struct Access {
     identity: Identity,
     challenge: Option<Challenge>,
-    /// Outer none: not decided yet.
+    /// The Authorization header to send. The outer `None` means that it has not been computed yet.
     authorization: Option<Option<HeaderValue>>,
     until: Option<Instant>,
-    /// Grows with each change, so that of many requests that are refused at once one fixes it for all.
+    /// Incremented on each change, so that only one of several concurrently rejected requests renews the token.
     round: u32,
-    /// Why the credentials were refused.
+    /// The error with which the credentials were rejected.
     refused: Option<String>,
-    /// An anonymous request has succeeded.
+    /// Whether an anonymous request has succeeded.
     open: bool,
 }
 
-/// A repository of a registry: one chart.
+/// A client for one repository of a registry. A repository holds one chart.
 pub struct Repository<'a> {
     registry: &'a Registry<'a>,
     name: String,
@@ -74,12 +74,12 @@ struct Token {
 }
 
 impl<'a> Registry<'a> {
-    /// Asks a registry what it wants to know of us.
+    /// Requests `/v2/` to get the registry's authentication challenge.
     ///
     /// # Errors
     ///
-    /// Transient if it does not answer, or is out of order. Any other answer is no failure yet: some serve
-    /// their repositories although nothing stands at `/v2/`.
+    /// Transient if the registry is unreachable or returns a transient error. Other error responses are ignored,
+    /// because some registries serve repositories but not `/v2/`.
     pub async fn open(
         http: &'a Http,
         url: &Url,
@@ -112,8 +112,8 @@ impl<'a> Registry<'a> {
         Ok(registry)
     }
 
-    /// What the registry itself asks for. Another host, to which it has redirected us, asks for nothing: the
-    /// credentials would go where that host says.
+    /// Returns the challenge in a response from the registry. Ignores a challenge from a redirect target, which could
+    /// otherwise choose where the credentials are sent.
     fn challenge_of(&self, answer: &Answer) -> Option<Challenge> {
         if !http::same_origin(answer.url(), &self.root) {
             return None;
@@ -122,7 +122,7 @@ impl<'a> Registry<'a> {
         challenge::choose(headers.filter_map(|value| value.to_str().ok()))
     }
 
-    /// The failure that an answer is.
+    /// Converts an error response into a failure, with secrets redacted.
     pub async fn failure(&self, answer: Answer) -> Failure {
         let secrets = self.secrets().clone();
         errors::failure(answer, clock::now(), &secrets).await
@@ -132,7 +132,7 @@ impl<'a> Registry<'a> {
         self.secrets.lock()
     }
 
-    /// One of its repositories.
+    /// Returns a client for the repository `name`.
     #[must_use]
     pub fn repository(&'a self, name: &str) -> Repository<'a> {
         let identity = match self.credentials {
@@ -155,7 +155,7 @@ impl<'a> Registry<'a> {
     }
 }
 
-/// What must not show up in a message, should a server repeat it.
+/// Collects the secrets to redact from messages, in case a server echoes them.
 fn secrets_of(credentials: Option<&Credentials>) -> Secrets {
     let mut secrets = Secrets::default();
     match credentials {
@@ -171,11 +171,11 @@ fn secrets_of(credentials: Option<&Credentials>) -> Secrets {
     secrets
 }
 
-/// Why we may not read.
+/// The reason why a token request failed.
 enum Denied {
-    /// The token endpoint does not want us.
+    /// The token endpoint denied access.
     Refused(String),
-    /// Something else.
+    /// Any other error.
     Failed(Failure),
 }
 
@@ -192,11 +192,11 @@ struct Ticket {
 }
 
 impl Repository<'_> {
-    /// Address of something of the repository, such as `tags/list`.
+    /// Returns the URL of a path in the repository, such as `tags/list`.
     ///
     /// # Errors
     ///
-    /// InvalidRepositoryURL if that makes no url.
+    /// InvalidRepositoryURL if the result is not a valid URL.
     pub fn url(&self, path: &str) -> Result<Url, Failure> {
         let path = format!("{}/{path}", self.name);
         self.registry.root.join(&path).map_err(|_| {
@@ -205,11 +205,12 @@ impl Repository<'_> {
         })
     }
 
-    /// Asks, as whom the registry accepts us: with the credentials, else anonymously.
+    /// Sends a request with the credentials, and retries anonymously if they are rejected.
     ///
     /// # Errors
     ///
-    /// AuthenticationFailed if neither does; its message names both. Other failures are answers.
+    /// AuthenticationFailed if both attempts are rejected; the message has both errors. Other error responses are
+    /// returned as `Ok`.
     pub async fn send(
         &self,
         method: Method,
@@ -231,7 +232,7 @@ impl Repository<'_> {
             if self.settled(&answer, &ticket).await {
                 return Ok(answer);
             }
-            // A fresh token helps only where the one that was refused came from a token endpoint.
+            // Renew the token at most once per identity, and only after a 401.
             let renew = answer.status() == 401 && renewed != Some(ticket.identity);
             renewed = Some(ticket.identity);
             self.refused(answer, &ticket, renew).await?;
@@ -243,16 +244,16 @@ impl Repository<'_> {
         Err(Failure::terminal(Fault::AuthenticationFailed, message))
     }
 
-    /// The failure that an answer is.
+    /// Converts an error response into a failure, with secrets redacted.
     pub async fn failure(&self, answer: Answer) -> Failure {
         self.registry.failure(answer).await
     }
 
-    /// A blob of at most so many bytes, which has the digest that it is addressed by.
+    /// Downloads a blob of at most `most` bytes, and verifies its digest.
     ///
     /// # Errors
     ///
-    /// Transient if it is larger or another one; else what the answer's status comes to.
+    /// Transient if the blob is too large or has another digest. An error response is classified by its status.
     pub async fn blob(&self, digest: &str, most: usize) -> Result<Vec<u8>, Failure> {
         let Some(wanted) = sha256(digest) else {
             let message = format!("{}: a blob has no SHA-256 digest", self.name);
@@ -272,9 +273,9 @@ impl Repository<'_> {
         Ok(body)
     }
 
-    /// Whether an answer stands; otherwise we were refused.
+    /// Whether the response is final. Returns false if access was denied.
     async fn settled(&self, answer: &Answer, ticket: &Ticket) -> bool {
-        // Another host, to which it was redirected, was not asked as anybody.
+        // A redirect target got no credentials, so its 401 or 403 says nothing about them.
         let ours = http::same_origin(answer.url(), &self.registry.root);
         let refused = ours && matches!(answer.status(), 401 | 403);
         if ticket.identity == Identity::Given {
@@ -284,8 +285,8 @@ impl Repository<'_> {
         if answer.failure().is_none() {
             access.open = true;
         }
-        // Where the credentials were refused and nobody else gets anything either, the credentials are what
-        // is wrong, whatever the registry calls it to strangers.
+        // If the credentials were rejected and no anonymous request has succeeded, blame the credentials. Registries
+        // may hide a private repository behind other errors, such as 404.
         let hidden = answer.failure().is_some_and(|why| why.fault().is_some())
             && access.refused.is_some()
             && !access.open;
@@ -307,7 +308,7 @@ impl Repository<'_> {
         })
     }
 
-    /// After a refusal: a fresh token, else anonymously, else the end.
+    /// Handles a rejected request: renews the token, or else falls back to anonymous access, or else fails.
     async fn refused(&self, answer: Answer, ticket: &Ticket, renew: bool) -> Result<(), Failure> {
         let fresh = self.registry.challenge_of(&answer);
         let mut access = self.access.lock().await;
@@ -329,7 +330,7 @@ impl Repository<'_> {
         self.authorize(&mut access).await
     }
 
-    /// Goes on anonymously, if that was not tried yet.
+    /// Switches to anonymous access, or fails if access is already anonymous.
     fn step_down(&self, access: &mut Access, why: String) -> Result<(), Failure> {
         let message = match (access.identity, &access.refused) {
             (Identity::Given, _) => {
@@ -348,13 +349,13 @@ impl Repository<'_> {
         Err(Failure::terminal(Fault::AuthenticationFailed, message))
     }
 
-    /// A token of the user's own is no user name and password that a token endpoint takes.
+    /// Whether the credentials are a token from the user's Secret. Such a token can't be exchanged at a token endpoint.
     fn is_sent_as_is(&self, access: &Access) -> bool {
         access.identity == Identity::Given
             && matches!(self.registry.credentials, Some(Credentials::Token(_)))
     }
 
-    /// Makes the header anew.
+    /// Recomputes the Authorization header, and fetches a new token if needed.
     async fn authorize(&self, access: &mut Access) -> Result<(), Failure> {
         loop {
             access.round += 1;
@@ -385,7 +386,7 @@ impl Repository<'_> {
         }
     }
 
-    /// Asks the token endpoint.
+    /// Fetches a token. Returns its Authorization header and its lifetime.
     async fn exchange(
         &self,
         bearer: &Bearer,
@@ -431,11 +432,11 @@ fn read_token(body: &[u8]) -> Option<(Hidden, Duration)> {
         .into_iter()
         .flatten()
         .find(|text| !text.is_empty())?;
-    // A little early, so that none expires on its way.
+    // Renew 5 seconds early, so that the token doesn't expire during a request.
     Some((Hidden::new(text), Duration::from_secs(life.min(86_400) - 5)))
 }
 
-/// A digest that is a SHA-256.
+/// Parses a digest of the form `sha256:HEX`.
 #[must_use]
 pub fn sha256(text: &str) -> Option<Digest> {
     text.strip_prefix("sha256:")?.parse().ok()

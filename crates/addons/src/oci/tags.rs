@@ -1,4 +1,4 @@
-//! The tags of a registry: how their list goes on, and which of them are versions of a chart.
+//! Classifies a registry's tags, and parses the pagination links of a tag list.
 
 use std::collections::BTreeSet;
 
@@ -12,26 +12,27 @@ use crate::version::Loose;
 /// A tag that is a version of a chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tag {
-    /// As the registry spells it.
+    /// The tag, as the registry spells it.
     pub tag: String,
-    /// The version: a `+` where the tag has `_`.
+    /// The version, with `+` in place of the tag's `_`.
     pub version: Loose,
 }
 
-/// What a tag is.
+/// The classification of a tag.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A version of the chart.
     Version(Tag),
-    /// Something that belongs to a version: a signature, an attestation, a list of what refers to it. It is
-    /// nobody's mistake, so that it is not counted.
+    /// A signature, attestation, SBOM or referrer list. These tags are expected, so they don't count as skipped.
     Companion,
-    /// No version, such as `latest`: left out and counted.
+    /// Any other tag, such as `latest`. It counts as skipped.
     Other,
 }
 
-/// What a tag is. Helm writes `_` for the `+` of a version, which no tag may have. Only a whole version is one, with or
-/// without a `v`: `1` and `20240115` are names that images have. A version that is `in_use` stays one.
+/// Classifies a tag. Helm writes a version's `+` as `_`, because tags can't contain `+`.
+///
+/// Only a full version counts, with or without a leading `v`. Tags such as `1` and `20240115` are typical of images,
+/// and count as versions only if they are in `in_use`.
 #[must_use]
 pub fn kind(tag: &str, in_use: &[String]) -> Kind {
     let companion = [".sig", ".att", ".sbom"];
@@ -52,21 +53,21 @@ pub fn kind(tag: &str, in_use: &[String]) -> Kind {
     }
 }
 
-/// Whether a chart that says so of itself has the version of a tag.
+/// Whether the version in Chart.yaml matches a tag, ignoring a leading `v`.
 #[must_use]
 pub fn is_of(version: &str, tag: &str) -> bool {
     let plain = |text: &str| text.strip_prefix('v').unwrap_or(text).to_owned();
     plain(&tag_of(version)) == plain(tag)
 }
 
-/// The tag that a version stands under.
+/// Returns the tag that Helm uses for a version.
 #[must_use]
 pub fn tag_of(version: &str) -> String {
     version.replace('+', "_")
 }
 
-/// Of all versions those that are looked at, newest first, and the rest: those in use, and so many others, as
-/// [`Collector`](crate::catalogue::Collector) keeps them.
+/// Splits the versions into those to keep and the rest, both newest first. Like
+/// [`Collector`](crate::catalogue::Collector), it keeps those in use and the `newest` highest of the others.
 #[must_use]
 pub fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, Vec<Tag>) {
     all.stable_sort_by(|a, b| b.version.cmp(&a.version));
@@ -80,20 +81,20 @@ pub fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, V
     })
 }
 
-/// One page of the list.
+/// One page of a tag list.
 #[derive(Debug, Deserialize)]
 pub struct Page {
-    /// Null in a repository without tags, as some registries say it.
+    /// The tags. Some registries return null for an empty repository.
     #[serde(default)]
     pub tags: Option<Vec<String>>,
 }
 
-/// Where the list goes on, by the `Link` headers of a page (RFC 8288); none if it ends here.
+/// Returns the URL of the next page from the `Link` headers (RFC 8288), or `None` on the last page.
 ///
 /// # Errors
 ///
-/// Says what is wrong with the address: the list goes on only on the same scheme, host and port, for the
-/// credentials go with it.
+/// If the URL is invalid, contains credentials or has another origin. The origin must stay the same, because the
+/// request carries the repository's credentials.
 pub fn next_page<'a>(
     page: &Url,
     headers: impl Iterator<Item = &'a str>,

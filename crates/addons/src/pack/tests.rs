@@ -43,7 +43,7 @@ fn written(addon: &str, objects: Vec<Value>) -> Vec<Value> {
         .collect()
 }
 
-/// Which envelope each object is in.
+/// Maps each object to the name of its envelope.
 fn places(envelopes: &[Envelope]) -> BTreeMap<(Option<String>, String), String> {
     let all = envelopes.iter().flat_map(|envelope| {
         let keys = envelope.data.keys();
@@ -242,7 +242,7 @@ proptest! {
     }
 }
 
-/// Charts share them with their subcharts.
+/// Charts often repeat the objects of their subcharts.
 #[test]
 fn what_is_there_twice_counts_once() {
     let object = |version: &str, kind: &str, namespace: Option<&str>| {

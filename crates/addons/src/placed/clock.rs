@@ -1,7 +1,8 @@
-//! The processing clock of an Addon (`windlass_status::clock`): it starts when what the Addon is to come to is
-//! another than before, and when it was ready and no longer is. When its time is up, what it says is replaced by
-//! that, with what it said before in the message; the hub goes on, and being ready clears it. An Addon that is being
-//! deleted has no status any more, and so never times out.
+//! The processing clock of an Addon (see `windlass_status::clock`), which implements `spec.timeout`.
+//!
+//! The clock starts when the desired state changes, or when the Addon stops being ready. After the timeout, Ready gets
+//! the reason `Timeout`, and the original reason moves into the message. The hub keeps reconciling, and the timeout
+//! clears once the Addon is ready. An Addon that is being deleted gets no status updates, so it never times out.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -16,18 +17,18 @@ use windlass_status::{Digest, NewCondition, duration};
 use super::CLUSTER_UNREACHABLE;
 use crate::evaluate::{READY, RECONCILING, STALLED};
 
-/// What an Addon's clock goes by.
+/// The inputs of an Addon's processing clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
-    /// Digest of what it is to come to.
+    /// The digest of the desired state. The clock restarts when it changes.
     pub digest: Digest,
-    /// How long that may take; none: as long as it likes.
+    /// The time that the Addon may take to become ready, or `None` for no limit.
     pub timeout: Option<SignedDuration>,
 }
 
 impl Terms {
-    /// Those of an Addon: its spec, but for the timeout itself, and the render that was chosen for it. `known` is
-    /// its status with what this pass has found out.
+    /// Computes the terms of an Addon. The digest covers the spec without its timeout, and the chosen render. `known`
+    /// is the status with the results of this pass.
     #[must_use]
     pub fn of(addon: &Addon, known: &AddonStatus) -> Self {
         let text = addon.spec.timeout.as_deref();
@@ -35,7 +36,7 @@ impl Terms {
             timeout: None,
             ..addon.spec.clone()
         };
-        // What is made of plain fields can be written.
+        // Serializing a struct of plain fields can't fail.
         let spec = serde_json::to_value(spec).unwrap_or(Value::Null);
         Self {
             digest: Digest::of_json(&json!({"spec": spec, "render": known.render_digest})),
@@ -54,7 +55,7 @@ pub fn apply_timeout(
     now: Timestamp,
 ) -> Option<Timestamp> {
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    // As for placements, the time during which a cluster is away does not count.
+    // As for placements, time spent waiting for an unreachable cluster doesn't count.
     let is_done = is_true(conditions, READY)
         || find(conditions, READY).is_some_and(|ready| ready.reason == CLUSTER_UNREACHABLE);
     let stored = Stored {
@@ -73,7 +74,8 @@ pub fn apply_timeout(
     None
 }
 
-/// The same of a status as it was written, when nothing else is known anew.
+/// Applies the timeout to a stored status, between two attempts. Returns the status, and the deadline unless it has
+/// passed.
 #[must_use]
 pub fn again(
     known: &AddonStatus,

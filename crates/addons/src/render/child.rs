@@ -1,11 +1,11 @@
-//! Helm as a child process: no environment, and limits on time, memory and output.
+//! Runs Helm as a child process, with a cleared environment and limits on time, memory and output.
 //!
-//! | limit | how | when it holds |
+//! | limit | enforced by | applies |
 //! |---|---|---|
-//! | time | we wait no longer, and kill its process group | from its start |
-//! | memory | `GOMEMLIMIT`, at which Go works harder to free some; and RLIMIT_DATA, at which the kernel refuses more and Go gives up | the former from its start, the latter a moment later, for all that it asks for from then on |
-//! | processor time | RLIMIT_CPU, at four times the limit on time | as RLIMIT_DATA; it ends a child that outlives the hub |
-//! | output | we read no further, and kill its process group | always |
+//! | time | killing the process group | from the start |
+//! | memory | `GOMEMLIMIT`, which makes Go collect garbage more often; and RLIMIT_DATA, which makes allocations fail and Go exit | `GOMEMLIMIT` from the start; RLIMIT_DATA shortly after, to all later allocations |
+//! | CPU time | RLIMIT_CPU, set to four times the time limit | shortly after the start. It ends a child that outlives the hub |
+//! | output | closing the pipe and killing the process group | always |
 
 use std::ffi::OsString;
 use std::io;
@@ -19,10 +19,10 @@ use tokio::process::{Child, Command};
 
 use super::Limits;
 
-/// How much of what it says on standard error is kept: the end, where Helm says what is wrong.
+/// The number of bytes kept from the end of stderr, where Helm prints its error.
 const STDERR_KEPT: usize = 64 * 1024;
 
-/// What came of a child that has ended by itself.
+/// The result of a child that exited by itself.
 #[derive(Debug)]
 pub(super) struct Ended {
     pub(super) status: ExitStatus,
@@ -30,19 +30,19 @@ pub(super) struct Ended {
     pub(super) stderr: String,
 }
 
-/// Why a child did not end by itself.
+/// The reason why a child didn't run to completion.
 #[derive(Debug)]
 pub(super) enum Stopped {
-    /// It could not be started or limited, or not be listened to.
+    /// Starting it, setting its limits or reading its output failed.
     Failed(io::Error),
-    /// It took too long.
+    /// It exceeded the time limit.
     Time,
-    /// It said too much.
+    /// It exceeded the output limit.
     Output,
 }
 
-/// Runs a program in `dir`, which is all that it knows of the machine. When this future is dropped, the
-/// child and whatever it has started are killed.
+/// Runs a program with `dir` as its working, home and temporary directory. Dropping the future kills the child and its
+/// descendants.
 pub(super) async fn run(
     program: &Path,
     arguments: &[OsString],
@@ -52,7 +52,7 @@ pub(super) async fn run(
     let mut child = command(program, arguments, dir, limits)
         .spawn()
         .map_err(Stopped::Failed)?;
-    // Dropped before the child is, whose process id can't be another's until somebody has waited for it.
+    // The group is dropped before the child is reaped, so its process ID can't have been reused.
     let group = Group::of(&child);
     if let Some(pid) = group.0 {
         limit(pid, limits).map_err(Stopped::Failed)?;
@@ -62,7 +62,7 @@ pub(super) async fn run(
     };
     let work = async {
         let (stdout, stderr) = tokio::try_join!(all(out, limits.output), end(err))?;
-        // A process that closes both has ended. The processes that it leaves behind are ended, too.
+        // Both pipes are closed, so the child has finished. Kill any processes that it left behind.
         drop(group);
         let status = child.wait().await.map_err(Stopped::Failed)?;
         Ok(Ended {
@@ -89,7 +89,7 @@ fn command(program: &Path, arguments: &[OsString], dir: &Path, limits: &Limits) 
         .env("HELM_CONFIG_HOME", dir.join("config"))
         .env("HELM_DATA_HOME", dir.join("data"))
         .env("HELM_PLUGINS", dir.join("plugins"))
-        // What Go can't free is not all that it uses.
+        // Leave headroom, because GOMEMLIMIT doesn't cover all the memory of the process.
         .env("GOMEMLIMIT", (limits.memory / 8 * 7).to_string())
         .env("GOTRACEBACK", "none")
         .stdin(Stdio::null())
@@ -116,7 +116,7 @@ fn limit(pid: Pid, limits: &Limits) -> io::Result<()> {
     Ok(())
 }
 
-/// The processes that a child has started, itself included; killed when dropped.
+/// The child's process group. It is killed on drop.
 struct Group(Option<Pid>);
 
 impl Group {
@@ -129,7 +129,7 @@ impl Group {
 impl Drop for Group {
     fn drop(&mut self) {
         if let Some(pid) = self.0 {
-            // An error means that there is nobody left.
+            // An error means that all processes have already exited.
             let _ = kill_process_group(pid, Signal::KILL);
         }
     }

@@ -5,9 +5,9 @@ use std::path::Path;
 use super::child::Ended;
 use crate::render_error::{RenderError, RenderFault};
 
-/// Exit code of a Go program that can't go on.
+/// The exit code of a Go program after a panic or a fatal runtime error.
 const GO_GAVE_UP: i32 = 2;
-/// What Go says when it gets no more memory.
+/// Messages that Go prints when it runs out of memory.
 const NO_MEMORY: [&str; 4] = [
     "out of memory",
     "cannot allocate memory",
@@ -15,7 +15,7 @@ const NO_MEMORY: [&str; 4] = [
     "errno=12",
 ];
 
-/// What a run that has failed means. `dir` is not cited, `memory` is the limit in bytes.
+/// Converts a failed run into an error. `dir` is removed from the message. `memory` is the limit in bytes.
 pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
     match ended.status.code() {
         Some(GO_GAVE_UP) if NO_MEMORY.iter().any(|marker| ended.stderr.contains(marker)) => {
@@ -37,7 +37,7 @@ pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
 }
 
 fn rejected(helm_message: &str) -> RenderError {
-    // Helm's words are the same in its versions 3 and 4.
+    // This text is the same in Helm 3 and 4.
     if helm_message.contains("missing in charts/") {
         return RenderError::new(
             RenderFault::DependenciesMissing,
@@ -68,7 +68,7 @@ fn helm_message(stderr: &str, dir: &Path) -> String {
         .replace(&format!("{folder}/"), "")
         .replace(&folder, "the chart");
     let lines = text.lines().map(str::trim);
-    // That flag is not the reader's to set.
+    // Drop the hint about --debug, because users can't set that flag.
     let lines = lines.filter(|line| !line.is_empty() && !line.starts_with("Use --debug flag"));
     lines.collect::<Vec<_>>().join(" ")
 }

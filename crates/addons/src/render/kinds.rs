@@ -1,8 +1,8 @@
-//! The kinds that Kubernetes itself has, by version: Helm's own list of capabilities has groups and versions only, and many
-//! charts ask for a kind (`policy/v1/PodDisruptionBudget`).
+//! The built-in kinds of each Kubernetes version. Helm's default capabilities list only group versions, but many charts
+//! check for a kind, such as `policy/v1/PodDisruptionBudget`.
 
-/// Group and version; the first minor version of Kubernetes 1 that has the kinds, and the first that has them no more, as
-/// its API deprecation guide says.
+/// A group version, the minor version of Kubernetes that added the kinds, the one that removed them, and the kinds. The
+/// source is the Kubernetes API deprecation guide.
 type Row = (&'static str, u32, u32, &'static [&'static str]);
 
 const ALWAYS: u32 = 0;
@@ -66,10 +66,10 @@ const KINDS: &[Row] = &[
     ("storage.k8s.io/v1beta1", 21, 27, &["CSIStorageCapacity"]),
 ];
 
-/// The latest version of Kubernetes that the table covers: what charts are rendered for unless an Addon says otherwise.
+/// The newest Kubernetes version that the table covers. Charts are rendered for it unless the Addon sets another.
 pub const NEWEST: &str = "1.37";
 
-/// The kinds of a version of Kubernetes, as charts ask for them.
+/// Returns the built-in kinds of a Kubernetes version, as `group/version/Kind`.
 pub fn of(version: &str) -> Vec<String> {
     let minor = minor(version).unwrap_or(STILL - 1);
     let rows = KINDS

@@ -1,4 +1,4 @@
-//! A private folder for one run of Helm.
+//! A private temporary directory for one run of Helm.
 
 use std::fs::{self, DirBuilder};
 use std::io::{self, ErrorKind, Write};
@@ -8,15 +8,14 @@ use std::path::{Path, PathBuf};
 use jiff::{SignedDuration, Timestamp};
 use windlass_cluster::clock;
 
-/// How often a name that is taken, or a folder in which something still appears, is tried again.
+/// Maximum number of attempts to create or delete a directory.
 const TRIES: usize = 8;
 
-/// What the names of the folders begin with.
 const PREFIX: &str = "windlass-render-";
-/// No run of Helm takes so long.
+/// A directory of this age is abandoned, because no run of Helm takes that long.
 const OLD: SignedDuration = SignedDuration::from_mins(5);
 
-/// Removes folders that a killed hub has left behind: ours alone, and none that another hub may be working in.
+/// Deletes the directories that a killed hub left behind. Keeps recent ones, which another hub may be using.
 pub(super) fn sweep(parent: &Path) {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     for entry in entries {
@@ -24,31 +23,31 @@ pub(super) fn sweep(parent: &Path) {
             .file_name()
             .to_str()
             .is_some_and(|name| name.starts_with(PREFIX));
-        // Not that of what a link leads to.
+        // `DirEntry::metadata` doesn't follow symlinks.
         let is_old = entry.metadata().is_ok_and(|meta| {
             let at = meta.modified().ok();
             let at = at.and_then(|at| Timestamp::try_from(at).ok());
             meta.is_dir() && at.is_some_and(|at| clock::now().duration_since(at) > OLD)
         });
-        // Somebody else's can't be removed, and is not ours to remove.
+        // Ignore errors: the directory may belong to another user.
         if is_named && is_old && fs::remove_dir_all(entry.path()).is_ok() {
             tracing::info!(folder = %entry.path().display(), "deleted a directory that a killed hub left behind");
         }
     }
 }
 
-/// A folder that nobody else may open, and that is removed when this is dropped.
+/// A directory that only its owner can access. It is deleted on drop.
 #[derive(Debug)]
 pub(super) struct Scratch(PathBuf);
 
 impl Scratch {
-    /// Makes one in `parent`.
+    /// Creates a directory with a random name in `parent`.
     pub(super) fn new(parent: &Path) -> io::Result<Self> {
         let mut last = io::Error::from(ErrorKind::AlreadyExists);
         for _ in 0..TRIES {
             let name = format!("{PREFIX}{:016x}", clock::random());
             let dir = parent.join(name);
-            // Never one that is there already: it may be somebody else's.
+            // Never reuse an existing directory, because it may belong to another user.
             match DirBuilder::new().mode(0o700).create(&dir) {
                 Ok(()) => return Ok(Self(dir)),
                 Err(error) => last = error,
@@ -61,7 +60,7 @@ impl Scratch {
         &self.0
     }
 
-    /// Writes a file in it.
+    /// Creates a file in the directory, and returns its path.
     pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<PathBuf> {
         let path = self.0.join(name);
         let mut options = fs::OpenOptions::new();
@@ -73,7 +72,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // A process that has just been killed may yet finish the write that it was in.
+        // Retry, because a process that was just killed may still finish a write.
         for _ in 0..TRIES {
             match fs::remove_dir_all(&self.0) {
                 Ok(()) => return,

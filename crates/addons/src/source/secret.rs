@@ -1,4 +1,4 @@
-//! What stands in the Secrets of a repository. Messages name keys, never values.
+//! Parses the Secrets of a repository. Error messages name keys, but never values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -16,8 +16,8 @@ use crate::failure::{Failure, Fault};
 
 const DOCKER: &str = ".dockerconfigjson";
 
-/// As whom to read: `username` and `password`, else `token`, else the entry of the url's host in
-/// `.dockerconfigjson`.
+/// Reads the credentials. The order of preference is `username` and `password`, then `token`, then the entry for the
+/// URL's host in `.dockerconfigjson`.
 pub(super) fn credentials(data: &SecretData, url: &Url) -> Result<Credentials, Failure> {
     let found = match (text(data, "username")?, text(data, "password")?) {
         (Some(username), Some(password)) => basic(username, password)?,
@@ -37,7 +37,7 @@ pub(super) fn credentials(data: &SecretData, url: &Url) -> Result<Credentials, F
     Ok(found)
 }
 
-/// Whom to trust and who we are: `ca.crt`, `tls.crt` with `tls.key`.
+/// Reads the CAs from `ca.crt`, and the client certificate from `tls.crt` and `tls.key`.
 pub(super) fn tls(data: &SecretData) -> Result<Tls, Failure> {
     let ca = text(data, "ca.crt")?;
     if let Some(ca) = &ca {
@@ -68,7 +68,7 @@ fn invalid(message: impl Into<String>) -> Failure {
     Failure::terminal(Fault::InvalidCredentials, message)
 }
 
-/// The text under a key, without the line ends that `echo` leaves there; none for an absent or empty one.
+/// Returns a key's value without trailing newlines, which `echo` adds. Returns `None` if it is absent or empty.
 fn text(data: &SecretData, key: &str) -> Result<Option<String>, Failure> {
     let Some(bytes) = data.get(key) else {
         return Ok(None);
@@ -107,7 +107,7 @@ struct Entry {
 }
 
 fn docker(config: &str, url: &Url) -> Result<Credentials, Failure> {
-    // serde_json's message could repeat a value.
+    // Drop serde_json's error, because it could quote a secret.
     let config: Docker = serde_json::from_str(config)
         .map_err(|_| invalid(".dockerconfigjson of the Secret does not have Docker's format"))?;
     let fitting = config.auths.into_iter().filter_map(|(key, entry)| {
@@ -145,8 +145,8 @@ fn docker(config: &str, url: &Url) -> Result<Credentials, Failure> {
     }
 }
 
-/// How well a key of `.dockerconfigjson` fits a url: `host`, `https://host/v1/` and `host/path` are written
-/// there, and the longest path wins. None if it does not.
+/// Matches a key of `.dockerconfigjson` against a URL. Keys look like `host`, `https://host/v1/` or `host/path`.
+/// Returns the length of the matching path, so that the longest match can win.
 fn fit(key: &str, url: &Url) -> Option<usize> {
     let key = key.split_once("://").map_or(key, |(_, rest)| rest);
     let (host, path) = key.split_once('/').unwrap_or((key, ""));

@@ -1,4 +1,4 @@
-//! Specs and Secrets and what they come to.
+//! Tests the validation of repository specs and Secrets.
 
 use super::*;
 
@@ -34,7 +34,7 @@ fn token(token: &str) -> Credentials {
     Credentials::Token(Hidden::new(token.to_owned()))
 }
 
-/// What a url comes to: the protocol and the url that is asked, or the fault.
+/// Returns the protocol and the normalized URL, or the fault.
 fn of(url: &str) -> Result<(Protocol, String), Fault> {
     match Source::of(&spec(url), None, None) {
         Ok(source) => Ok((source.protocol, source.url.to_string())),
@@ -150,7 +150,7 @@ fn a_registry_on_a_loopback_host_speaks_plain_http_unless_the_spec_says_otherwis
 #[test]
 fn shapes_of_credentials() {
     let docker = |entries: &str| format!(r#"{{"auths":{{{entries}}},"credsStore":"x"}}"#);
-    // me:secret and other:word.
+    // Base64 of `me:secret` and `other:word`.
     let (ours, other) = (
         r#"{"auth":"bWU6c2VjcmV0"}"#,
         r#"{"auth":"b3RoZXI6d29yZA=="}"#,
@@ -288,7 +288,7 @@ fn shapes_of_credentials() {
             (found, _) => panic!("{data:?}: {found:?}"),
         }
     }
-    // As `kubectl create secret docker-registry` writes it without --docker-server.
+    // `kubectl create secret docker-registry` writes this key if --docker-server is not set.
     let hub = docker(&format!(r#""https://index.docker.io/v1/":{ours}"#));
     let hub = secret(&[(".dockerconfigjson", hub.as_str())]);
     for host in ["docker.io", "registry-1.docker.io"] {

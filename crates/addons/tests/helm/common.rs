@@ -1,4 +1,4 @@
-//! A renderer with a folder of its own, packed charts, and scripts in Helm's place.
+//! Test helpers: a renderer with its own directory, packaged charts, and scripts that stand in for Helm.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -17,10 +17,10 @@ use std::time::{Duration, Instant};
 
 use windlass_addons::render::{Limits, RenderError, RenderRequest, Rendered, Renderer};
 
-/// Longest wait for what happens by itself.
+/// The timeout of [`until`].
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Helm: what `WINDLASS_TEST_HELM` names, or the launcher of the control planes has built.
+/// Returns the Helm binary: `WINDLASS_TEST_HELM` if it is set, or else the one from `hack/fleet tools`.
 pub fn helm() -> PathBuf {
     static HELM: OnceLock<PathBuf> = OnceLock::new();
     let find = || {
@@ -39,14 +39,14 @@ pub fn helm() -> PathBuf {
     HELM.get_or_init(find).clone()
 }
 
-/// The sample chart, packed.
+/// Packages the sample chart.
 pub fn archive() -> Vec<u8> {
     static ARCHIVE: OnceLock<Vec<u8>> = OnceLock::new();
     let charts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/charts");
     ARCHIVE.get_or_init(|| packed(&charts, "sample")).clone()
 }
 
-/// A chart of these files, packed.
+/// Packages a chart with the given file names and contents.
 pub fn archive_of(files: &[(&str, &str)]) -> Vec<u8> {
     let dir = Dir::new();
     for (name, text) in files {
@@ -72,7 +72,7 @@ fn packed(within: &Path, name: &str) -> Vec<u8> {
     out.stdout
 }
 
-/// A folder that goes when the test ends.
+/// A temporary directory that is deleted on drop.
 struct Dir(PathBuf);
 
 impl Dir {
@@ -92,14 +92,14 @@ impl Drop for Dir {
     }
 }
 
-/// A renderer and its folder.
+/// A renderer with its own temporary directory.
 pub struct Bed {
     dir: Dir,
     pub renderer: Renderer,
 }
 
 impl Bed {
-    /// With real Helm and the usual limits.
+    /// Uses real Helm and the default limits.
     pub fn new() -> Self {
         Self::with(Some(helm()), |_| {})
     }
@@ -108,7 +108,7 @@ impl Bed {
         Self::within(Dir::new(), helm, change)
     }
 
-    /// With a script in Helm's place, which runs for everything but the question for its version.
+    /// Uses a shell script instead of Helm. `helm version` prints v3.16.0, unless the script starts with `echo v`.
     pub fn scripted(script: &str) -> Self {
         let dir = Dir::new();
         let version = if script.starts_with("echo v") {
@@ -137,7 +137,7 @@ impl Bed {
         self.dir.0.join("helm")
     }
 
-    /// Where the private folders are made.
+    /// Returns the parent of the renderer's private directories.
     pub fn scratch(&self) -> PathBuf {
         self.dir.0.join("scratch")
     }
@@ -150,7 +150,7 @@ impl Bed {
         self.renderer.render(request, archive, &|_, _| None).await
     }
 
-    /// Nothing is left in the folder.
+    /// Asserts that the renderer has left no files behind.
     pub fn assert_empty(&self) {
         let left: Vec<_> = fs::read_dir(self.scratch())
             .unwrap()
@@ -159,7 +159,7 @@ impl Bed {
         assert!(left.is_empty(), "{left:?}");
     }
 
-    /// The process ids that a script writes into `scratch/pids`.
+    /// Waits for the script to write `scratch/pids`, and returns the process IDs in it.
     pub async fn pids(&self) -> Vec<u32> {
         let file = self.scratch().join("pids");
         until("the script writes its process ids", || file.exists()).await;
@@ -170,7 +170,6 @@ impl Bed {
     }
 }
 
-/// Waits until processes have ended.
 pub async fn wait_until_gone(pids: &[u32]) {
     until("the processes end", || {
         pids.iter().all(|pid| has_ended(*pid))
@@ -182,13 +181,13 @@ fn has_ended(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else {
         return true;
     };
-    // Behind the name, which is in brackets: the state. A zombie only waits for somebody to ask.
+    // The state follows the name in parentheses. A zombie has exited and only waits to be reaped.
     stat.rsplit(')')
         .next()
         .is_some_and(|rest| rest.trim_start().starts_with('Z'))
 }
 
-/// Lets that much time pass at once. Nothing else may wait for time then.
+/// Advances tokio's clock by `time`. This also fires any other timer that becomes due.
 pub async fn skip(time: Duration) {
     tokio::time::pause();
     tokio::time::advance(time).await;

@@ -1,4 +1,4 @@
-//! Charts rendered by real Helm: `WINDLASS_TEST_HELM`, or the one that `hack/fleet build` has built.
+//! Tests rendering with real Helm: `WINDLASS_TEST_HELM`, or the binary that `hack/fleet build` has built.
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -100,7 +100,7 @@ async fn yaml_means_what_it_means_to_helm() {
     let rendered = render(&Bed::new(), Value::Null).await.unwrap();
     let as_helm_reads = &find(&rendered, "ConfigMap", "web-config")["data"]["asHelmReads"];
     let mut expected: Value = serde_json::from_str(as_helm_reads.as_str().unwrap()).unwrap();
-    // JSON's two ways to write a number are one.
+    // Normalize this number, because JSON has two ways to write it.
     expected["numbers"][4] = json!(1e22);
     assert_eq!(find(&rendered, "Widget", "scalars")["spec"], expected);
 }
@@ -186,7 +186,7 @@ async fn what_helm_says_of_a_bad_chart_or_bad_values() {
             RenderFault::ChartRejected,
             "the value wrong is fail",
         ),
-        // There is no such function in Helm.
+        // Helm doesn't provide the function `env`.
         (
             archive_of(&[
                 ("Chart.yaml", chart),
@@ -261,7 +261,7 @@ async fn helm_is_found_where_it_is_or_missed_in_plain_words() {
     assert_eq!(error.fault, RenderFault::HelmNotFound);
     assert!(error.message.contains("/nonexistent/helm") && error.message.contains("--helm-binary"));
 
-    // It counts from when it is there.
+    // A Helm that is installed later is found.
     let bed = Bed::scripted("");
     std::fs::remove_file(bed.script()).unwrap();
     assert_eq!(
@@ -271,7 +271,7 @@ async fn helm_is_found_where_it_is_or_missed_in_plain_words() {
     std::os::unix::fs::symlink(helm(), bed.script()).unwrap();
     render(&bed, Value::Null).await.unwrap();
 
-    // And what took its place counts from when that is there.
+    // A replaced Helm is detected.
     let other = Bed::scripted("echo v4.9.9");
     let before = bed.renderer.version().await.unwrap();
     std::fs::rename(other.script(), bed.script()).unwrap();
@@ -306,7 +306,7 @@ async fn a_helm_that_hangs_is_asked_once_for_all() {
         assert!(!error.fault.is_terminal(), "a busy machine may do that");
     }
     assert_eq!(asked().lines().count(), 1);
-    // One that takes its place is asked at once.
+    // A replaced binary is checked immediately.
     std::fs::remove_file(bed.script()).unwrap();
     std::os::unix::fs::symlink(helm(), bed.script()).unwrap();
     assert!(bed.renderer.version().await.is_ok());
@@ -321,7 +321,7 @@ async fn helm_sees_nothing_of_the_environment() {
     );
     let rendered = render(&bed, Value::Null).await.unwrap();
     let seen = rendered.content.objects[0]["data"].as_object().unwrap();
-    // What the shell of the script sets by itself.
+    // Variables that the script's shell sets itself.
     let shell = ["PWD", "OLDPWD", "SHLVL", "_"];
     let ours = [
         "GOMEMLIMIT",
@@ -347,7 +347,7 @@ async fn helm_sees_nothing_of_the_environment() {
 
 #[tokio::test]
 async fn the_kernel_holds_the_limits_too() {
-    // They are set a moment after its start.
+    // The limits are set shortly after the start, so the script waits for them.
     let bed = Bed::scripted(
         "until [ $(ulimit -t) != unlimited ]; do :; done\n\
          echo 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: l}'\n\
@@ -361,7 +361,7 @@ async fn the_kernel_holds_the_limits_too() {
 #[tokio::test]
 async fn nothing_is_left_of_a_render_that_nobody_waits_for() {
     for stop in ["time", "drop"] {
-        // The second one holds the output open, and would run on by itself.
+        // The background process keeps the pipes open, and would outlive its parent.
         let bed = Bed::scripted(
             "sleep 300 & echo $$ $! >../pids.new; mv ../pids.new ../pids; exec sleep 300",
         );
@@ -438,7 +438,7 @@ async fn a_schema_leads_helm_nowhere() {
         assert_eq!(rendered.unwrap().content.objects.len(), 1, "{target}");
     }
     assert!(listener.accept().is_err(), "nobody has asked");
-    // The price of it: what a harmless schema would refuse is rendered, too.
+    // The trade-off: values that violate a harmless schema are rendered, too.
     render(&Bed::new(), json!({"replicas": "many"}))
         .await
         .unwrap();

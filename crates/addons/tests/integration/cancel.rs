@@ -1,4 +1,4 @@
-//! A reading ends with its future.
+//! Tests that dropping the future of a read stops all its work.
 
 use std::process::Command;
 use std::time::Duration;
@@ -18,7 +18,7 @@ async fn a_reading_that_nobody_waits_for_leaves_nothing_behind() {
         let mut child = Command::new(std::env::current_exe().unwrap());
         child.args(["--exact", name]).env(CHILD, "1");
         let output = child.output().unwrap();
-        // A name that matches no test succeeds, too.
+        // The child also succeeds if the name matches no test, so check the count.
         let passed = String::from_utf8_lossy(&output.stdout).contains(" 1 passed;");
         assert!(output.status.success() && passed, "{output:?}");
         return;
@@ -27,7 +27,7 @@ async fn a_reading_that_nobody_waits_for_leaves_nothing_behind() {
     let source = source(&server.url, &[], &[]);
     let (in_use, limits) = (InUse::new(), Limits::default());
     let mut pending = Box::pin(read(&source, &in_use, None, &limits));
-    // The server and the parser.
+    // Wait for two tasks: the server and the parser.
     let parsing = async {
         while clock::running_tasks() < 2 {
             clock::sleep(Duration::from_millis(2)).await;

@@ -1,4 +1,4 @@
-//! Whom a reading trusts, where it lets itself be sent, and who gets to see credentials.
+//! Tests TLS trust, redirects and the handling of credentials.
 
 use std::time::Duration;
 
@@ -177,7 +177,7 @@ async fn a_client_certificate_is_shown_to_its_server_and_to_no_other() {
     );
 }
 
-/// Every text that can be made of a value.
+/// Formats a value with both forms of `Debug`.
 fn texts(value: &(impl std::fmt::Debug + ?Sized)) -> String {
     format!("{value:?} {value:#?}")
 }
@@ -213,7 +213,7 @@ fn attempt(url: &str, secret: &[(&str, String)], certificates: bool) -> String {
     format!("{} {failure} {}", texts(&source), texts(&failure))
 }
 
-/// A url, a Secret, and whether that is the one of certificates.
+/// A URL, a Secret's data, and whether it is the certificate Secret.
 type Row = (String, Vec<(&'static str, String)>, bool);
 
 #[test]

@@ -1,4 +1,4 @@
-//! What becomes of a classic repository's answers, right and wrong.
+//! Tests how valid and faulty responses of a classic repository are handled.
 
 use std::io::Write;
 use std::time::Duration;
@@ -23,7 +23,7 @@ async fn reading(source: &Source) -> Result<Reading, Failure> {
     read(source, &InUse::new(), None, &LIMITS).await
 }
 
-/// Versions of the chart `app`.
+/// Returns the versions of the chart `app`.
 fn versions(reading: &Reading) -> Vec<&str> {
     let Reading::Read { catalogue, .. } = reading else {
         return Vec::new();
@@ -53,7 +53,7 @@ use Class::{Terminal, Transient};
 
 type Headers = &'static [(&'static str, &'static str)];
 
-/// One row: what is answered, what it comes to, a part of the message, how many requests are made.
+/// A response, the expected class of failure, a part of the message, and the expected number of requests.
 type Row = (fn() -> Response, Class, &'static str, usize);
 
 #[tokio::test]
@@ -280,7 +280,7 @@ async fn a_server_that_says_how_long_is_left_alone() {
             Server::start(move |_, _| answer(status, &[("retry-after", &value)], "")).await;
         let failure = reading(&source(&server.url, &[], &[])).await.unwrap_err();
         let wait = failure.retry_after().unwrap().as_secs();
-        // The date loses what the test has taken since.
+        // With an HTTP date, the delay shrinks while the test runs.
         assert!(
             wait <= seconds && wait >= seconds.saturating_sub(30),
             "{header}: {wait}"

@@ -1,4 +1,4 @@
-//! A repository behind a proxy.
+//! Tests reading a repository through a proxy.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use windlass_addons::http::{Ask, Http};
@@ -6,7 +6,7 @@ use windlass_cluster::proxy::Proxies;
 
 use crate::server::{Server, index, source};
 
-/// The proxy is the only server that there is: whoever asks another one gets no answer.
+/// The proxy is the only server in this test, so a direct request fails.
 #[tokio::test]
 async fn a_repository_is_asked_through_the_proxy_unless_no_proxy_names_it() {
     let proxy = Server::start(|_, _| index()).await;

@@ -1,6 +1,6 @@
 replicas: 2
 text: from the chart
-# Switch a template that goes wrong: fail, memory, time, output, or a document that is none.
+# Selects a faulty template: fail, memory, time, output or nameless.
 wrong: ""
 random: false
 namespace: false

@@ -1,4 +1,4 @@
-//! The processing clock of an Addon: when it starts, stops and ends, and what is said then.
+//! Tests the processing clock and timeout of an Addon.
 
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
@@ -42,7 +42,7 @@ fn a_life() {
     let away = || Pass(Outcome::Rendered(Placed::Waits(why(CLUSTER_UNREACHABLE))));
     let silent =
         "Ready=False/ClusterUnreachable Rendered=True/Rendered Reconciling=True/ClusterUnreachable";
-    // when, what happens, since when it runs, what is said
+    // Columns: time, step, expected processingSince, expected conditions.
     let rows = [
         ("12:00:00", progressing(), Some("12:00:00"), under_way),
         ("12:09:59", progressing(), Some("12:00:00"), under_way),
@@ -120,7 +120,7 @@ fn it_is_looked_at_when_time_is_up() {
     assert_eq!(addon.pass(&rendered(Placed::Progressing)), None);
 }
 
-/// An attempt that failed is left alone for a while, and time goes on.
+/// The timeout can expire during the delay before a retry.
 #[test]
 fn time_is_up_between_two_attempts() {
     let mut addon = timed();
@@ -170,7 +170,6 @@ fn what_it_is_to_come_to() {
 }
 
 proptest! {
-    /// Timeout is said exactly while it has been processing for as long as that.
     #[test]
     fn any_history(
         steps in proptest::collection::vec((outcome(), 0..400_i64, proptest::bool::weighted(0.1)), 1..60),

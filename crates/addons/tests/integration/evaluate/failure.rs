@@ -1,4 +1,4 @@
-//! What an answer's status code comes to.
+//! Tests the classification of HTTP status codes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -46,7 +46,7 @@ fn status_codes() {
             let failure = of(code).unwrap();
             assert_eq!(failure.fault(), fault, "{code}");
             assert_eq!(failure.to_string(), format!("answered {code}"));
-            // A server may ask us to stay away for a while only where we come again.
+            // Only transient failures keep Retry-After.
             let asked = fault.is_none().then_some(Duration::from_secs(7));
             assert_eq!(failure.retry_after(), asked, "{code}");
         }

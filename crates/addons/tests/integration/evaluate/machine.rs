@@ -1,5 +1,5 @@
-//! A repository in its surroundings: steps that change these, passes that go by them, and what holds after
-//! each pass. What the hub does between two passes is what its actor does: nothing but the status survives.
+//! A model of a repository and its environment. Steps change the environment or run a reconcile pass, and invariants
+//! are checked after each pass. As in the hub, only the status survives between passes.
 
 use std::sync::LazyLock;
 
@@ -17,7 +17,7 @@ use super::support::{
     transient, unwritten,
 };
 
-/// Of each url with each password.
+/// The digest of each combination of URL and password.
 static DIGESTS: LazyLock<[Digest; 4]> = LazyLock::new(|| {
     let (one, other) = ("https://charts.example.com", "https://other.example.com");
     [
@@ -28,14 +28,14 @@ static DIGESTS: LazyLock<[Digest; 4]> = LazyLock::new(|| {
     ]
     .map(|(url, password)| digest_of(url, password))
 });
-/// Of the bad url.
+/// The fault and message for the invalid URL.
 static FAULT: LazyLock<(Fault, String)> = LazyLock::new(|| {
     let url = format!("https://somebody:{PASSWORD}@charts.example.com");
     let failure = source(&url, PASSWORD).unwrap_err();
     (failure.fault().unwrap(), failure.to_string())
 });
 
-/// What the spec asks for.
+/// The URL in the spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Url {
     One,
@@ -43,7 +43,7 @@ pub enum Url {
     Bad,
 }
 
-/// What stands in the Secret.
+/// The content of the Secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Secret {
     One,
@@ -60,37 +60,37 @@ pub enum Inner {
     Stalled,
 }
 
-/// What comes of an attempt, if there is one.
+/// The result that an attempt has, if one is made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Remote {
     Ok,
     Unchanged,
     Unwritten,
     Transient,
-    /// 429 with a Retry-After of so many seconds.
+    /// A 429 with a Retry-After of this many seconds.
     Busy(u32),
     Terminal,
 }
 
-/// What happens.
+/// An event in the model.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Step {
     Url(Url),
     Secret(Secret),
     Inner(Inner),
-    /// Suspends or resumes.
+    /// Suspends or resumes the repository.
     Suspend(bool),
-    /// Another interval; also any other change of the spec that is not about where it is read.
+    /// Changes the interval. This represents any spec change that keeps the location and credentials.
     Interval(SignedDuration),
-    /// The annotation has a new value.
+    /// Sets the sync annotation to a new value.
     Request,
-    /// Time passes until the next attempt is due.
+    /// Advances the clock until the next attempt is due.
     Due,
-    /// Half of that time passes.
+    /// Advances the clock halfway to the next attempt.
     Half,
-    /// Time passes, or the clock is set.
+    /// Moves the clock forwards or backwards.
     Clock(SignedDuration),
-    /// A pass. `asked` is an attempt that the hub wants for reasons of its own.
+    /// Runs a reconcile pass. `asked` forces an attempt even if none is due.
     Pass {
         remote: Remote,
         jitter: f64,
@@ -98,18 +98,18 @@ pub enum Step {
     },
 }
 
-/// What is known without the status.
+/// The expected state, tracked independently of the status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Ghost {
-    /// What the last attempt was made with, and whether the catalogue is what is offered there.
+    /// The digest of the last attempt, and whether that attempt synced the catalogue.
     pub last: Option<(String, bool)>,
-    /// What it was last read with.
+    /// The digest of the last successful read.
     pub read: Option<String>,
-    /// Failures in a row, of the same spec and credentials.
+    /// The number of consecutive failures with the same spec and credentials.
     pub failures: i32,
     /// The generation of the last pass.
     pub generation: i64,
-    /// The request that the last attempt answered.
+    /// The sync request that the last attempt handled.
     pub answered: Option<String>,
 }
 
@@ -138,7 +138,7 @@ impl Machine {
         new
     }
 
-    /// What the spec and the Secret come to, as the hub finds it out.
+    /// Derives the inputs from the spec and the Secret, as the hub does.
     fn look(&mut self) {
         let case = &mut self.case;
         (case.digest, case.config, case.credentials) = match (self.url, self.secret) {
@@ -168,13 +168,12 @@ impl Machine {
         self.case.digest.map(|digest: Digest| digest.to_string())
     }
 
-    /// Whether it is suspended, or what it is read by is not there.
+    /// Whether the repository is not suspended, and has a valid URL and a Secret.
     pub fn can_be_read(&self) -> bool {
         !self.case.suspended && self.url != Url::Bad && self.secret != Secret::Missing
     }
 
-    /// Whether the last attempt was made with the present spec and credentials, and the catalogue is what it
-    /// should be.
+    /// Whether the last attempt used the current spec and credentials, and synced the catalogue.
     pub fn is_catalogue_good(&self) -> bool {
         let last = self.ghost.last.as_ref();
         last.is_some_and(|(digest, good)| *good && Some(digest) == self.digest().as_ref())
@@ -241,7 +240,7 @@ impl Machine {
         let decision = self.case.pass(attempt);
         assert_eq!(decision.status, self.case.current);
         self.check(&was, tried);
-        // The same pass again, with nothing tried: what one pass says the next one says too.
+        // Repeating the pass without an attempt must give the same status.
         let inputs = self.case.inputs(Attempt::None);
         let repeated = evaluate(&inputs);
         assert_eq!(
@@ -249,7 +248,7 @@ impl Machine {
             "it says another thing: {was:#?}"
         );
         assert_eq!(repeated.requeue_after, decision.requeue_after);
-        // So a restart or a new leader makes no attempt of its own.
+        // A restart or a new leader must not cause an extra attempt.
         assert!(!tried || !inputs.should_attempt(), "tried twice: {was:#?}");
         assert_eq!(
             decision.requeue_after.is_some(),
@@ -258,7 +257,7 @@ impl Machine {
         );
     }
 
-    /// Counts failures by the rule, and not by the status.
+    /// Updates the expected state, without using the status.
     fn count(&mut self, tried: Option<Remote>) {
         let digest = self.digest();
         let last = self.ghost.last.as_ref().map(|(digest, _)| digest);
@@ -282,7 +281,7 @@ impl Machine {
         self.ghost.last = Some((digest, good));
     }
 
-    /// When an attempt is made, and when not.
+    /// Checks the result of `should_attempt` against the model.
     fn check_wanted(&self, wanted: bool) {
         let case = &self.case;
         let status = &case.current;
@@ -300,7 +299,7 @@ impl Machine {
         assert_eq!(wanted, expected, "{status:#?} {self:#?}");
     }
 
-    /// What holds after a pass, besides what holds of every decision.
+    /// Checks the invariants that depend on the history. `Case::pass` checks the others.
     fn check(&self, was: &Self, tried: bool) {
         let case = &self.case;
         let status = &case.current;
@@ -332,7 +331,7 @@ impl Machine {
                 told()
             );
         }
-        // What an internal repository stalled stays so until the next attempt.
+        // A stall caused by the internal repository lasts until the next attempt.
         let is_other = stalled.is_some_and(|stalled| stalled.reason == "FetchFailed");
         if !is_other && self.url != Url::Bad && !is_spent {
             assert!(stalled.is_none(), "stalled for nothing: {}", told());
@@ -360,7 +359,7 @@ impl Machine {
         );
     }
 
-    /// All is well again, and time passes: two due passes suffice.
+    /// Fixes all problems, and asserts that the repository is healthy after two scheduled passes.
     pub fn assert_recovers(&self) {
         let mut mended = self.clone();
         mended.step(Step::Inner(match self.inner {
@@ -390,8 +389,8 @@ impl Machine {
         assert_eq!(status.consecutive_fetch_failures, None);
     }
 
-    /// A change that no pass has seen yet: nobody takes the old status for the answer to it. (An object without
-    /// any status is Current to kstatus, whatever we do.)
+    /// Asserts that kstatus doesn't report Current for a generation that no pass has seen. New objects are exempt,
+    /// because kstatus always treats an object without a status as Current.
     pub fn assert_unseen_is_in_progress(&self) {
         let is_new = self.ghost.generation == 0;
         if !is_new && self.ghost.generation != self.case.generation {
@@ -417,7 +416,7 @@ fn attempt_of(remote: Remote) -> Attempt {
     }
 }
 
-/// What an attempt may come to.
+/// One value for each possible result of an attempt.
 pub const REMOTES: [Remote; 6] = [
     Remote::Ok,
     Remote::Unchanged,

@@ -1,5 +1,4 @@
-//! Status and schedule of a repository and of an Addon: tables of every branch, worked examples, and models of many
-//! passes.
+//! Tests the status and schedule of repositories and Addons, with tables, examples and models.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod clock;

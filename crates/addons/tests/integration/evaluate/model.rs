@@ -1,6 +1,7 @@
-//! Every state that a repository can come to: all steps and all outcomes from each, until nothing new appears.
-//! What matters of a time is only whether it is none, has come, lies ahead, or lies further ahead than any that
-//! is given; of a generation, whether it is the present one.
+//! Explores all reachable states of a repository, by applying every step and outcome until no new state appears.
+//!
+//! To keep the state space finite, the next sync time is reduced to absent, due, ahead, or too far ahead. A generation
+//! is reduced to current or outdated.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -18,7 +19,7 @@ enum Next {
     Beyond,
 }
 
-/// What of a machine its behaviour hangs on.
+/// The part of a machine's state that determines its behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Key {
     surroundings: (Url, Secret, Inner, bool),
@@ -101,7 +102,8 @@ fn explore(start: Machine, steps: &[Step]) -> Found {
     found
 }
 
-/// The passes that differ from each other there: with each outcome where an attempt is made; and one without.
+/// Returns the distinct passes from this state: one per outcome if an attempt is possible, and one without an attempt
+/// if none is due.
 fn passes(machine: &Machine) -> Vec<Step> {
     let pass = |remote, asked| Step::Pass {
         remote,
@@ -131,7 +133,7 @@ fn explored(what: &str, start: Machine, steps: &[Step], floor: usize) {
     assert!(found.states > floor, "the model has lost its states");
 }
 
-/// Steps that every model has. A change of the spec that is not about where it is read is one of suspend.
+/// The steps that all models share. Suspend represents any spec change that keeps the location and credentials.
 const STEPS: [Step; 8] = [
     Step::Url(Url::One),
     Step::Secret(Secret::One),
@@ -143,8 +145,8 @@ const STEPS: [Step; 8] = [
     Step::Clock(SignedDuration::from_hours(-3)),
 ];
 
-// Two urls and two Secrets at once make nothing that one of them does not, for a digest is all that is seen of
-// both: they are taken one by one here, and together at random in the other module.
+// URLs and Secrets affect the status only through one digest, so varying both adds no new behaviour. These tests vary
+// one at a time. The module `random` combines them.
 #[test]
 fn every_state_with_another_url() {
     let steps = [&STEPS[..], &[Url::Other, Url::Bad].map(Step::Url)].concat();

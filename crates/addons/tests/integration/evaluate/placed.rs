@@ -1,4 +1,4 @@
-//! What an Addon's status says: every outcome, and what holds of each.
+//! Tests the status of an Addon for every outcome, and its invariants.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -41,7 +41,7 @@ impl Addon {
         }
     }
 
-    /// A pass: what it says is checked and written.
+    /// Runs one pass, checks the invariants and stores the status.
     pub fn pass(&mut self, outcome: &Outcome) -> Option<SignedDuration> {
         let (status, requeue) = evaluate(&Inputs {
             generation: self.generation,
@@ -82,7 +82,7 @@ impl Addon {
             (false, false) => Status::InProgress,
         };
         assert_eq!(self.kstatus(), expected, "{}", told());
-        // What runs stays: nothing that is known of the last render is touched.
+        // The fields that describe the last render must not change.
         let bare = |status: &AddonStatus| AddonStatus {
             conditions: None,
             observed_generation: None,
@@ -193,7 +193,7 @@ fn every_outcome() {
             "Ready=True/Available Rendered=True/Rendered",
         ),
     ];
-    // Whatever came before.
+    // The result must not depend on the previous outcome.
     for (before, _) in &rows {
         for (outcome, expected) in &rows {
             let mut addon = Addon::new();
@@ -236,7 +236,7 @@ fn failures_are_tried_again_after_5_s_to_2_min() {
 
 #[test]
 fn a_server_that_asks_us_to_stay_away_gets_that_up_to_the_bound() {
-    // asked, jitter, distance
+    // Columns: Retry-After, jitter, expected delay.
     let rows = [
         (0, 0.0, 5),
         (60, 0.0, 60),

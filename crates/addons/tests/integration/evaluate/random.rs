@@ -1,5 +1,4 @@
-//! Histories of many passes with any times, intervals and jitter, checked as the states of the model are; and
-//! statuses that no pass of ours has written.
+//! Runs the repository model with random steps, times, intervals and jitter. Also tests arbitrary stored statuses.
 
 use jiff::SignedDuration;
 use proptest::prelude::*;
@@ -80,7 +79,7 @@ fn condition() -> impl Strategy<Value = Condition> {
         })
 }
 
-/// Any conditions, times, digests and counts.
+/// Generates a status with arbitrary conditions, times, digests and counts.
 fn status() -> impl Strategy<Value = RepositoryStatus> {
     let own = Case::new().digest.unwrap().to_string();
     let digest = proptest::option::of(prop_oneof![

@@ -1,4 +1,4 @@
-//! When a repository is read next.
+//! Tests the scheduling of repository reads.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ fn distance(interval: SignedDuration, failures: i32, jitter: f64) -> SignedDurat
 
 #[test]
 fn five_minutes_as_in_the_reference() {
-    // failures, base, shortest, longest; cumulative since the first failure: base, shortest, longest
+    // Columns: failures, then the base, shortest and longest delay, then the same three summed since the first failure.
     let rows = [
         (0, 300, 270, 330, None),
         (1, 300, 270, 330, Some((0, 0, 0))),
@@ -108,14 +108,14 @@ fn a_terminal_401_at_noon_is_tried_again_at_13_00_and_one_success_ends_it() {
 
 #[test]
 fn retry_after_is_kept_between_the_delay_and_the_cap() {
-    // asked, failures before, jitter, distance
+    // Columns: Retry-After, earlier failures, jitter, expected delay.
     let rows = [
         (0, 0, 0.0, 300),
         (60, 0, 0.0, 300),
         (60, 0, -1.0, 270),
         (420, 0, 0.0, 420),
         (420, 0, 1.0, 462),
-        // Never sooner than asked, whatever jitter says.
+        // Negative jitter must not shorten the delay that the server requested.
         (420, 0, -1.0, 462),
         (300, 0, -1.0, 330),
         (290, 0, -1.0, 319),
@@ -158,7 +158,7 @@ fn due_is_what_has_come_and_what_no_schedule_gives() {
         (Some(at("12:00:00")), minutes(5), true),
         (Some(at("12:00:01")), minutes(5), false),
         (Some(at("13:06:00")), minutes(5), false),
-        // The clock was set back, or the interval was longer.
+        // Too far ahead: the clock was set back, or the interval was shortened.
         (Some(at("13:06:02")), minutes(5), true),
         (Some(at("13:06:02")), minutes(120), false),
         (Some(at("14:12:00")), minutes(120), false),
@@ -187,7 +187,7 @@ fn intervals_of_specs() {
         (Some("10m"), minutes(10)),
         (Some("30s"), seconds(30)),
         (Some("1.5h"), minutes(90)),
-        // The schema refuses these, and so nothing may come of them.
+        // The schema rejects these values, but they must still be handled safely.
         (Some("29s"), SHORTEST_INTERVAL),
         (Some("0s"), SHORTEST_INTERVAL),
         (Some("25h"), LONGEST_INTERVAL),
@@ -223,7 +223,7 @@ fn nothing_overflows() {
             }
         }
     }
-    // What can't be written is no reason to come at once.
+    // An overflow must not cause an immediate retry.
     let far = next(at("12:00:00"), SignedDuration::MAX, 1, None, 0.0);
     assert!(far > at("23:00:00"));
     for odd in [f64::NAN, f64::INFINITY, f64::NEG_INFINITY, 1e300] {
@@ -237,7 +237,7 @@ fn addoncharts_that_could_not_be_written_are_tried_again_soon() {
     let mut case = Case::healthy();
     for _ in 0..20 {
         let decision = case.pass(unwritten());
-        // Not at once: the status that is written is itself a reason to look.
+        // The retry is delayed, because the status update itself triggers a reconcile.
         assert_eq!(times(case.now, &decision), "n=0 next=30s look=30s");
         assert!(!case.should_attempt());
         case.now += seconds(30);
@@ -258,7 +258,7 @@ proptest! {
         let left = found.duration_since(now);
         let (delay, cap) = (delay(interval, failures), cap(interval));
         prop_assert_eq!(found.subsec_nanosecond(), 0);
-        // Whole seconds are stored: up to one is lost.
+        // Truncation to whole seconds loses up to one second.
         prop_assert!((left + seconds(1)).as_nanos() > delay.as_nanos() * 9 / 10);
         prop_assert!(left.as_nanos() <= cap.as_nanos() * 11 / 10);
         match asked {

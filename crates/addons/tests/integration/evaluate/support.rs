@@ -1,4 +1,4 @@
-//! A repository that is evaluated pass by pass, and what holds after each of them.
+//! A test repository that is evaluated pass by pass, and the invariants that are checked after each pass.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use windlass_api::addon::{RepositorySpec, RepositoryStatus};
 use windlass_status::kstatus::{self, Status};
 use windlass_status::{Digest, conditions, duration};
 
-/// Stands in the Secrets, and must never be seen.
+/// The password in the Secrets. It must never appear in a status.
 pub const PASSWORD: &str = "hunter2-of-the-tests";
 
 pub fn at(text: &str) -> Timestamp {
@@ -26,12 +26,12 @@ pub fn minutes(minutes: i64) -> SignedDuration {
     SignedDuration::from_mins(minutes)
 }
 
-/// Digest of a repository that is read with a password, as the hub computes it.
+/// Returns the source digest for a URL and password.
 pub fn digest_of(url: &str, password: &str) -> Digest {
     source(url, password).unwrap().digest
 }
 
-/// What a url and a Secret with a password come to.
+/// Builds a source from a URL and a Secret with this password.
 pub fn source(url: &str, password: &str) -> Result<Source, Failure> {
     let spec = RepositorySpec {
         url: url.to_owned(),
@@ -76,7 +76,7 @@ pub fn not_ready(stalled: bool) -> Internal {
     }
 }
 
-/// All that a pass goes by, owned.
+/// An owned version of `Inputs`, without the attempt.
 #[derive(Clone, Debug)]
 pub struct Case {
     pub generation: i64,
@@ -93,7 +93,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// A new repository at noon.
+    /// Creates a repository that has never been read. The time is noon.
     pub fn new() -> Self {
         Self {
             generation: 1,
@@ -110,12 +110,12 @@ impl Case {
         }
     }
 
-    /// One that was read at noon, a minute ago.
+    /// Creates a repository that was read successfully at noon. The time is one minute later.
     pub fn healthy() -> Self {
         Self::new().after(read())
     }
 
-    /// What it is a minute after such an attempt, if nothing else happens.
+    /// Runs a pass with `attempt`, then advances the clock by one minute.
     pub fn after(mut self, attempt: Attempt) -> Self {
         self.pass(attempt);
         self.now += minutes(1);
@@ -148,7 +148,7 @@ impl Case {
         self.inputs(Attempt::None).should_attempt()
     }
 
-    /// A pass: its decision is checked, written, and read back.
+    /// Runs one pass, checks the invariants and stores the status.
     pub fn pass(&mut self, attempt: Attempt) -> Decision {
         let tried = attempt != Attempt::None;
         let decision = evaluate(&self.inputs(attempt));
@@ -161,7 +161,7 @@ impl Case {
         decision
     }
 
-    /// How the repository reads to others, with the status that it has now.
+    /// Returns the kstatus verdict for the current status.
     pub fn kstatus(&self) -> Status {
         kstatus::compute(&self.object(), self.now).status
     }
@@ -177,7 +177,7 @@ impl Case {
     }
 }
 
-/// A status as it comes back from the API server.
+/// Round-trips a status through JSON, as the API server would.
 fn stored(status: &RepositoryStatus) -> RepositoryStatus {
     let text = serde_json::to_string(status).unwrap();
     assert!(!text.contains(PASSWORD), "a credential is shown: {text}");
@@ -192,12 +192,12 @@ pub fn is_true(status: &RepositoryStatus, type_: &str) -> bool {
     conditions::is_true(status.conditions.as_deref().unwrap_or_default(), type_)
 }
 
-/// Ready and Synced: the repository is read, and its AddonCharts are what it offers.
+/// Whether both Ready and Synced are True.
 pub fn is_healthy(status: &RepositoryStatus) -> bool {
     is_true(status, READY) && is_true(status, SYNCED)
 }
 
-/// What holds of every decision.
+/// Checks the invariants of every decision.
 fn check(case: &Case, tried: bool, decision: &Decision) {
     let status = &decision.status;
     let told = || format!("{case:?}\n→ {decision:?}");
@@ -241,7 +241,7 @@ fn check(case: &Case, tried: bool, decision: &Decision) {
         told()
     );
     for found in list {
-        // Synced is about the last attempt, and says of which generation that was.
+        // Synced keeps the generation of the last attempt.
         let is_kept = found.type_ == SYNCED && !tried;
         assert!(
             is_kept || found.observed_generation == Some(case.generation),
@@ -297,7 +297,7 @@ fn check_schedule(case: &Case, tried: bool, decision: &Decision, told: &dyn Fn()
     }
 }
 
-/// The conditions in a line, such as `Ready=True/Success Synced=False/SyncFailed Reconciling=…`.
+/// Formats the conditions as one line, such as `Ready=True/Success Synced=False/SyncFailed Reconciling=…`.
 pub fn line(status: &RepositoryStatus) -> String {
     let list = status.conditions.as_deref().unwrap_or_default();
     let shown = list.iter().map(|found| {
@@ -310,7 +310,7 @@ pub fn line(status: &RepositoryStatus) -> String {
     shown.collect::<Vec<_>>().join(" ")
 }
 
-/// Failures, how far off the next attempt is, and when it is looked at again, such as `n=1 next=5m look=5m`.
+/// Formats the failure count and the delays until the next attempt and reconcile, such as `n=1 next=5m look=5m`.
 pub fn times(now: Timestamp, decision: &Decision) -> String {
     let status = &decision.status;
     let next = status.next_sync_time.as_ref();

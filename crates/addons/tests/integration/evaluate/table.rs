@@ -1,8 +1,16 @@
-//! Every branch of the four conditions. A row names the branches that it goes through. The letter stands for the
-//! condition (`S` Stalled, `R` Ready, `C` Reconciling, `Y` Synced), the number for the place in the table of
-//! `windlass_addons::evaluate`. Where a row of that table has two cases, each counts: `R4` read now, `R5` before;
-//! `C4` now, `C4b` before. Besides: `S3-` a Stalled that is not kept, `Rs` and `Cs` suspended, `Y0` Synced left
-//! alone, `Y3u` read, and nothing has changed.
+//! Tests every branch of the four conditions of a repository.
+//!
+//! Each row lists the branches that it covers. The letter is the condition: `S` Stalled, `R` Ready, `C` Reconciling,
+//! `Y` Synced. The number counts that condition's cases in the table of `windlass_addons::evaluate`. Special labels:
+//!
+//! | label | case |
+//! |---|---|
+//! | `R4`, `R5` | read in this pass; read earlier |
+//! | `C4`, `C4b` | writing the AddonCharts failed in this pass; failed earlier |
+//! | `S3-` | an earlier Stalled is dropped |
+//! | `Rs`, `Cs` | suspended |
+//! | `Y0` | Synced is unchanged |
+//! | `Y3u` | the read found no changes |
 
 use std::collections::BTreeMap;
 
@@ -16,7 +24,7 @@ use super::support::{
     unwritten,
 };
 
-/// Branches, what it is, the repository before, what is tried, conditions, times, kstatus.
+/// Branches, description, initial state, attempt, and the expected conditions, times and kstatus.
 type Row = (
     &'static str,
     &'static str,
@@ -381,7 +389,7 @@ fn times_digests_and_counts_of_each_outcome() {
     assert_eq!(was.attempted_spec_digest.as_ref(), Some(&own));
     assert_eq!(was.fetched_spec_digest.as_ref(), Some(&own));
     assert_eq!(was.chart_count, Some(3));
-    // attempt, was it fetched, was it synced
+    // Columns: attempt, whether the fetch time is updated, whether the sync time is updated.
     let rows = [
         (none(), false, false),
         (refused(), false, false),
@@ -519,7 +527,7 @@ fn what_another_hand_wrote_is_no_word_of_ours() {
     case.current.attempted_spec_digest = None;
     assert!(case.should_attempt(), "nobody knows what was tried");
     assert_eq!(case.pass(Attempt::None).status.next_sync_time, None);
-    // What a new object has where the schema gives a default.
+    // A new object has the schema's default for observedGeneration.
     let mut case = Case::new();
     case.current.observed_generation = Some(-1);
     assert!(case.should_attempt());

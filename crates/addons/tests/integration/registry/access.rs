@@ -1,4 +1,4 @@
-//! Who we are to a registry, who else gets to know, and what a failure is called.
+//! Tests authentication to a registry, the protection of credentials, and the classification of errors.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use windlass_api::addon::RepositorySpec;
 use super::double::{self, Auth, Double, PASSWORD, Reply, USER_HEADER, right, secret, wrong};
 use super::{read, versions, web};
 
-/// What comes of it: read, or AuthenticationFailed with a message that holds these.
+/// The expected result: success, or AuthenticationFailed with a message that contains these strings.
 type Outcome = Result<(), &'static [&'static str]>;
 
 #[tokio::test]
@@ -32,7 +32,7 @@ async fn who_may_read() {
         (token.clone(), Some(right()), Ok(())),
         (token, Some(wrong()), Err(BOTH)),
         (Auth::Public, None, Ok(())),
-        // Credentials that have expired are no reason to do without a public chart.
+        // Expired credentials must not block a public chart.
         (Auth::Public, Some(wrong()), Ok(())),
     ];
     for (auth, secret, expected) in cases {
@@ -79,7 +79,7 @@ async fn a_token_that_expires_meanwhile_is_exchanged_again() {
     {
         let mut held = double.held();
         held.auth = Auth::Token(None);
-        // After the list, and in the middle of the rest.
+        // Expire the tokens after the tag list, and again halfway through the versions.
         held.expire_at = vec![1, 14];
         held.tag_all("web", (0..12).map(|at| format!("1.0.{at}")));
     }
@@ -117,7 +117,7 @@ async fn the_token_endpoint_may_be_elsewhere_but_not_anywhere() {
     let failure = read(&double.source("web", Some(&right())))
         .await
         .unwrap_err();
-    // Its tokens are another double's, so that they are refused; but it was asked, with the credentials.
+    // The registry rejects the other server's tokens, but that server did receive the credentials.
     assert_eq!(failure.fault(), Some(Fault::AuthenticationFailed));
     assert!(
         issuer
@@ -236,7 +236,7 @@ async fn what_the_registry_answers_decides() {
         (503, "", None),
     ];
     for (status, code, fault) in cases {
-        // One that has had too many requests is left alone.
+        // Use a new registry for each case, because a 429 blocks further requests.
         let double = Double::start().await;
         let reply = match code {
             "" => Reply::of(status, "a page for people"),
@@ -280,7 +280,7 @@ async fn a_server_that_repeats_what_it_was_sent_gives_nothing_away() {
         let repeats = seen.path.ends_with("/list") && seen.authorization.is_some();
         repeats.then(|| Reply::of(403, body.to_string()))
     });
-    // `read` itself looks for secrets.
+    // The helper `read` asserts that the result contains no secrets.
     let failure = read(&double.source("web", Some(&right())))
         .await
         .unwrap_err();

@@ -1,4 +1,4 @@
-//! Fetching a chart's archive, from either kind of repository.
+//! Tests downloading chart archives from classic repositories and registries.
 
 use super::double::{
     Auth, Double, PASSWORD, Reply, USER_HEADER, archive_limits, archive_of, right,
@@ -228,7 +228,7 @@ async fn an_archive_of_a_registry() {
             assert_eq!(archive.digest, Digest::of_bytes(&archive.bytes));
             assert_eq!(archive.version, "1.0.0+a");
         }
-        // Once by its tag, once by its digest.
+        // The manifest was requested both by tag and by digest.
         let answered = |path: &str| double.count("GET", path) > 0;
         assert!(answered("/manifests/1.0.0_a") && answered(&format!("/manifests/{digest}")));
     }

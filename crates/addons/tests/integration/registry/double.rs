@@ -1,5 +1,5 @@
-//! A registry, and a server of plain files, as these tests want them: on a loopback address, told what to
-//! hold and how to misbehave, and remembering who asked for what.
+//! A fake registry and file server on a loopback address. Tests set its contents, inject faults and inspect the
+//! requests that it received.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,26 +20,23 @@ pub const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
 /// Media type of a chart's archive.
 pub const CONTENT: &str = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-/// The user that the doubles know.
+/// The user name that the fake registry accepts.
 pub const USER: &str = "ada";
-/// Its password.
 pub const PASSWORD: &str = "correct-horse-battery";
 
-/// How a registry wants to know who asks.
+/// The authentication that the registry requires.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Auth {
-    /// Not at all.
     #[default]
     Open,
-    /// By user name and password.
     Basic,
-    /// By a token from its own endpoint, or from the realm given; strangers get one that reads nothing.
+    /// A token from the registry's own endpoint, or from the given realm. Anonymous tokens grant no access.
     Token(Option<String>),
-    /// The same, where strangers may read.
+    /// Like `Token`, but anonymous tokens grant read access.
     Public,
 }
 
-/// One request.
+/// A recorded request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Seen {
     pub method: String,
@@ -48,7 +45,7 @@ pub struct Seen {
     pub authorization: Option<String>,
 }
 
-/// An answer.
+/// An HTTP response.
 #[derive(Clone, Debug, Default)]
 pub struct Reply {
     pub status: u16,
@@ -57,7 +54,6 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// One of a status, with a body.
     pub fn of(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self {
             status,
@@ -66,48 +62,48 @@ impl Reply {
         }
     }
 
-    /// A registry's error.
+    /// Creates an error response in the registry's JSON format.
     pub fn error(status: u16, code: &str) -> Self {
         let body = json!({"errors": [{"code": code, "message": format!("told {code}")}]});
         Self::of(status, body.to_string())
     }
 
-    /// The same with a header.
+    /// Adds a header.
     pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push((name.to_owned(), value.into()));
         self
     }
 }
 
-/// Answers in the double's place.
+/// Overrides the response to a request, or returns `None` to use the normal one.
 pub type Hook = Box<dyn FnMut(&Seen) -> Option<Reply> + Send>;
 
-/// What a double holds.
+/// The server's contents, settings and request log.
 #[derive(Default)]
 pub struct Held {
     pub auth: Auth,
-    /// By repository and tag: digest of a manifest.
+    /// Manifest digests by repository and tag.
     pub tags: BTreeMap<String, BTreeMap<String, String>>,
-    /// By digest: manifests and blobs.
+    /// Manifests and blobs by digest.
     pub blobs: BTreeMap<String, Vec<u8>>,
-    /// Where plain files are, by path.
+    /// The contents of plain files by path.
     pub files: BTreeMap<String, Vec<u8>>,
-    /// Tags on a page at most.
+    /// Maximum number of tags per page.
     pub page: usize,
-    /// Whether links are absolute.
+    /// Whether pagination links are absolute URLs.
     pub absolute: bool,
-    /// After so many requests with a token all tokens expire.
+    /// All tokens expire when the count of authorized requests reaches one of these numbers.
     pub expire_at: Vec<usize>,
     pub hook: Option<Hook>,
     pub seen: Vec<Seen>,
     origin: String,
-    /// By token: whether it reads.
+    /// Whether each issued token grants read access.
     tokens: BTreeMap<String, bool>,
     taken: usize,
     issued: usize,
 }
 
-/// The server.
+/// A handle to the running fake server.
 #[derive(Clone)]
 pub struct Double {
     pub host: String,
@@ -115,7 +111,6 @@ pub struct Double {
 }
 
 impl Double {
-    /// Starts one.
     pub async fn start() -> Self {
         windlass_cluster::clock::install_crypto();
         let listener = listen_on_a_new_port().await;
@@ -136,12 +131,12 @@ impl Double {
         Self { host, held }
     }
 
-    /// What it holds.
+    /// Locks the server's state.
     pub fn held(&self) -> MutexGuard<'_, Held> {
         self.held.lock().unwrap()
     }
 
-    /// What was asked since the last time, as `METHOD path`.
+    /// Returns the recorded requests as `METHOD path`, and clears the log.
     pub fn asked(&self) -> Vec<String> {
         let seen = std::mem::take(&mut self.held().seen);
         seen.into_iter()
@@ -149,7 +144,7 @@ impl Double {
             .collect()
     }
 
-    /// How many of the requests since the last time begin and end so.
+    /// Counts the recorded requests with this method whose path contains `part`.
     pub fn count(&self, method: &str, part: &str) -> usize {
         let seen = &self.held().seen;
         seen.iter()
@@ -157,12 +152,12 @@ impl Double {
             .count()
     }
 
-    /// Answers in its place.
+    /// Sets the hook that overrides responses.
     pub fn hook(&self, hook: impl FnMut(&Seen) -> Option<Reply> + Send + 'static) {
         self.held().hook = Some(Box::new(hook));
     }
 
-    /// The source of a path here.
+    /// Builds an OCI source for a path on this server.
     pub fn source(&self, path: &str, secret: Option<&SecretData>) -> Source {
         self.source_of(
             &RepositorySpec {
@@ -173,13 +168,12 @@ impl Double {
         )
     }
 
-    /// The source of a spec.
     pub fn source_of(&self, spec: &RepositorySpec, secret: Option<&SecretData>) -> Source {
         Source::of(spec, secret, None).unwrap()
     }
 }
 
-/// The process remembers rate limits by address, so a double must not get the port of an earlier one.
+/// The process remembers rate limits by address, so a new server must not reuse an earlier one's port.
 async fn listen_on_a_new_port() -> tokio::net::TcpListener {
     static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {
@@ -191,7 +185,7 @@ async fn listen_on_a_new_port() -> tokio::net::TcpListener {
     }
 }
 
-/// Limits that wait for nothing.
+/// Returns registry limits with a minimal retry delay.
 pub fn limits() -> oci::Limits {
     oci::Limits {
         pause: Duration::from_millis(1),
@@ -199,7 +193,7 @@ pub fn limits() -> oci::Limits {
     }
 }
 
-/// The same for archives.
+/// Returns download limits with a minimal retry delay.
 pub fn archive_limits() -> archive::Limits {
     archive::Limits {
         pause: Duration::from_millis(1),
@@ -207,36 +201,36 @@ pub fn archive_limits() -> archive::Limits {
     }
 }
 
-/// A Secret's data.
+/// Builds the data of a basic-auth Secret.
 pub fn secret(username: &str, password: &str) -> SecretData {
     let pair = |key: &str, value: &str| (key.to_owned(), value.as_bytes().to_vec());
     BTreeMap::from([pair("username", username), pair("password", password)])
 }
 
-/// The one that the doubles know.
+/// Returns credentials that the server accepts.
 pub fn right() -> SecretData {
     secret(USER, PASSWORD)
 }
 
-/// One that they do not.
+/// Returns credentials that the server rejects.
 pub fn wrong() -> SecretData {
     secret(USER, "wrong-horse-battery")
 }
 
-/// An archive, so called: it begins as one, and holds a text.
+/// Builds a fake archive: the gzip magic bytes, followed by `text`.
 pub fn archive_of(text: &str) -> Vec<u8> {
     [&[0x1f, 0x8b, 8, 0][..], text.as_bytes()].concat()
 }
 
 impl Held {
-    /// Keeps a blob.
+    /// Stores a blob, and returns its digest.
     pub fn blob(&mut self, bytes: Vec<u8>) -> String {
         let digest = format!("sha256:{}", Digest::of_bytes(&bytes));
         self.blobs.insert(digest.clone(), bytes);
         digest
     }
 
-    /// Puts a manifest under a tag.
+    /// Stores and tags a manifest, and returns its digest.
     pub fn manifest(&mut self, repository: &str, tag: &str, manifest: &Value) -> String {
         let digest = self.blob(manifest.to_string().into_bytes());
         let tags = self.tags.entry(repository.to_owned()).or_default();
@@ -244,7 +238,7 @@ impl Held {
         digest
     }
 
-    /// Pushes a chart as Helm does, with what Chart.yaml says besides.
+    /// Pushes a chart as Helm does. `metadata` adds fields to Chart.yaml.
     pub fn push(&mut self, repository: &str, tag: &str, metadata: &Value) -> String {
         let mut chart = json!({"apiVersion": "v2", "name": repository, "version": tag});
         for (key, value) in metadata.as_object().into_iter().flatten() {
@@ -254,7 +248,7 @@ impl Held {
         self.manifest(repository, tag, &manifest)
     }
 
-    /// A chart's manifest, its blobs kept.
+    /// Stores a chart's blobs, and returns its manifest.
     pub fn chart(&mut self, chart: &Value, content: Vec<u8>) -> Value {
         let config = chart.to_string().into_bytes();
         let (config_size, size) = (config.len(), content.len());
@@ -267,7 +261,7 @@ impl Held {
         })
     }
 
-    /// Makes tags of which only the names matter.
+    /// Creates tags that all point to the same chart.
     pub fn tag_all(&mut self, repository: &str, tags: impl IntoIterator<Item = String>) {
         let manifest = self.chart(&json!({}), archive_of("same"));
         let digest = self.blob(manifest.to_string().into_bytes());
@@ -352,7 +346,7 @@ impl Held {
         let token = format!("secret-token-{}", self.issued);
         let reads = user || self.auth == Auth::Public;
         self.tokens.insert(format!("Bearer {token}"), reads);
-        // Both spellings are in use.
+        // Alternate between the two field names, because real registries use both.
         let key = ["token", "access_token"][self.issued % 2];
         Reply::of(200, json!({key: token, "expires_in": 300}).to_string())
     }
@@ -410,7 +404,7 @@ impl Held {
         reply.with("link", link)
     }
 
-    /// Who was seen, however often.
+    /// Returns the distinct Authorization headers of the recorded requests.
     pub fn identities(&self) -> BTreeSet<Option<String>> {
         self.seen
             .iter()
@@ -419,7 +413,7 @@ impl Held {
     }
 }
 
-/// The header of the user that the doubles know.
+/// The Authorization header for [`USER`] and [`PASSWORD`].
 pub const USER_HEADER: &str = "Basic YWRhOmNvcnJlY3QtaG9yc2UtYmF0dGVyeQ==";
 
 fn is_user(seen: &Seen) -> bool {

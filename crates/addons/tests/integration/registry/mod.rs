@@ -1,4 +1,4 @@
-//! Reading a registry and fetching archives, from doubles on loopback addresses.
+//! Tests reading registries and downloading archives, against fake servers on loopback addresses.
 
 mod access;
 mod archive;
@@ -22,7 +22,7 @@ async fn read_with(
     known: &KnownTags,
     limits: &Limits,
 ) -> Result<Reading, Failure> {
-    // The hub runs each reading as a task of its own.
+    // The hub spawns each read as a task, so the future must be Send.
     fn is_send<T: Send>(value: T) -> T {
         value
     }

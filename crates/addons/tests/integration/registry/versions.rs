@@ -1,4 +1,4 @@
-//! The tags of a registry: how they are listed, which are versions, and what stands under them.
+//! Tests how a registry's tags are listed, classified and resolved.
 
 use serde_json::{Value, json};
 
@@ -234,7 +234,7 @@ async fn what_is_no_chart_is_listed_as_such() {
     assert_eq!(unavailable(&reading), expected);
     assert_eq!(reading.pending, 0);
 
-    // The verdict holds as long as the digest does.
+    // The result is reused while the digest is unchanged.
     double.asked();
     let again = read_with(&source, &InUse::new(), &known(&reading), &limits())
         .await
@@ -330,7 +330,7 @@ async fn what_is_pending_is_looked_at_the_next_time() {
         .unwrap();
     assert_eq!(first.pending, 5);
     assert_eq!(versions(&first).len(), 20);
-    // Nobody was asked, so that there is no cause.
+    // No request failed, so there is no cause.
     assert_eq!(first.cause, None);
     let second = read_with(&source, &InUse::new(), &known(&first), &few)
         .await
@@ -350,11 +350,11 @@ async fn a_registry_that_has_enough_is_left_alone() {
     });
     let reading = read(&double.source("web", None)).await.unwrap();
     assert_eq!(reading.pending, 60);
-    // Those that were under way when the first answer came.
+    // Only requests that were in flight at the first 429 reach the registry.
     assert!(double.count("GET", "/manifests/") <= 16);
 }
 
-/// Its limits are for an address, whichever source asks.
+/// A rate limit applies to the whole registry, so it also blocks other sources.
 #[tokio::test]
 async fn a_registry_that_says_when_is_asked_again_then() {
     let double = Double::start().await;
@@ -410,7 +410,7 @@ async fn where_pulls_are_counted_digests_are_enough() {
     let versions = &web(&reading).versions;
     assert_eq!((versions.len(), reading.pending), (60, 0));
     assert!(versions.iter().all(|version| version.digest.is_some()));
-    // The ten newest, the one in use, and what was under way when the first answer came.
+    // The ten newest, the one in use, and those in flight when the first response arrived.
     assert!(double.count("GET", "/manifests/") <= 11 + 8);
     assert!(
         versions
@@ -473,7 +473,7 @@ async fn what_is_known_is_not_asked_for_again_but_watched() {
         ]
     );
 
-    // Two tags move: the one that is watched is seen.
+    // Move two tags. Only the change of the watched one is detected.
     let digest = double
         .held()
         .push("web", "1.0.3", &json!({"appVersion": "moved"}));
@@ -487,7 +487,7 @@ async fn what_is_known_is_not_asked_for_again_but_watched() {
     assert_eq!(version(15), &web(&first).versions[15]);
     assert_eq!(web(&third).description.as_deref(), Some("before"));
 
-    // A forced reading knows nothing.
+    // Without known tags, the read detects the other change, too.
     let forced = read_with(&source, &in_use, &KnownTags::new(), &few)
         .await
         .unwrap();
@@ -550,7 +550,7 @@ async fn bounds_of_what_is_read_of_one_version() {
     );
     let source = double.source("web", None);
     let reading = read(&source).await.unwrap();
-    // Chart.yaml is too large to be read; the version can be placed all the same.
+    // Chart.yaml is too large to read, but the version is still usable.
     assert_eq!(unavailable(&reading), [("1.0.0", None)]);
     assert_eq!(web(&reading).versions[0].app_version, None);
     assert_eq!(double.count("GET", "/blobs/"), 0);

@@ -1,4 +1,4 @@
-//! A server that answers as a test says, wrongly for the most part, and notes what it was asked.
+//! An HTTP server that returns the responses a test specifies, often faulty ones, and records the requests.
 #![allow(
     clippy::unwrap_used,
     reason = "a server that does not start fails its test"
@@ -38,10 +38,10 @@ pub const CLIENT: (&str, &str) = (
     include_str!("../../pki/client.key"),
 );
 
-/// A small index, whole and valid.
+/// A small, valid index.
 pub const INDEX: &str = "apiVersion: v1\nentries:\n  app:\n  - name: app\n    version: 1.2.3\n    urls: [app-1.2.3.tgz]\n";
 
-/// A request that came.
+/// A recorded request.
 #[derive(Clone, Debug)]
 pub struct Seen {
     pub path: String,
@@ -54,7 +54,7 @@ impl Seen {
     }
 }
 
-/// Ends with this value.
+/// A running server. It stops on drop.
 pub struct Server {
     pub url: String,
     seen: Arc<Mutex<Vec<Seen>>>,
@@ -68,7 +68,7 @@ impl Drop for Server {
 }
 
 impl Server {
-    /// Over plain HTTP. `answer` gets the request and how many came before it.
+    /// Starts a plain HTTP server. `answer` gets the request and the number of earlier requests.
     pub async fn start<F>(answer: F) -> Self
     where
         F: Fn(&Seen, usize) -> Response + Clone + Send + Sync + 'static,
@@ -78,7 +78,7 @@ impl Server {
         Self::on(listener, format!("http://{address}"), answer)
     }
 
-    /// Over TLS with the certificate of the tests' authority, and clients' certificates wanted or not.
+    /// Starts a TLS server with a certificate from the test CA. `wants_client` makes it require a client certificate.
     pub async fn start_tls<F>(wants_client: bool, answer: F) -> Self
     where
         F: Fn(&Seen, usize) -> Response + Clone + Send + Sync + 'static,
@@ -115,7 +115,7 @@ impl Server {
         Self { url, seen, task }
     }
 
-    /// What was asked so far.
+    /// Returns the requests received so far.
     pub fn seen(&self) -> Vec<Seen> {
         self.seen.lock().clone()
     }
@@ -162,7 +162,6 @@ fn config(wants_client: bool) -> ServerConfig {
     builder.with_single_cert(vec![certificate], key).unwrap()
 }
 
-/// An answer with a status, headers and a body.
 pub fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> Response {
     let mut response = Response::builder().status(status);
     for (name, value) in headers {
@@ -171,16 +170,16 @@ pub fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> R
     response.body(body.into()).unwrap()
 }
 
-/// The small index.
+/// Responds with [`INDEX`].
 pub fn index() -> Response {
     answer(200, &[], INDEX)
 }
 
-/// Half of it, then the connection is cut.
+/// Sends half of the index, then breaks the connection.
 pub fn cut() -> Response {
     let half = &INDEX.as_bytes()[..INDEX.len() / 2];
     let pieces = stream::iter([Ok(half), Err(std::io::Error::other("cut"))]);
-    // The server flushes the first half when the body has nothing ready.
+    // Yield before the error, so that the server flushes the first half.
     let pieces = pieces.then(|piece| async {
         if piece.is_err() {
             tokio::task::yield_now().await;
@@ -190,14 +189,14 @@ pub fn cut() -> Response {
     answer(200, &[], Body::from_stream(pieces))
 }
 
-/// Half of it, then nothing.
+/// Sends half of the index, then hangs.
 pub fn slow() -> Response {
     let half = &INDEX.as_bytes()[..INDEX.len() / 2];
     let pieces = stream::iter([Ok::<_, std::io::Error>(half)]).chain(stream::pending());
     answer(200, &[], Body::from_stream(pieces))
 }
 
-/// A source of a url, with Secrets of text.
+/// Builds a source from a URL and the key-value pairs of its two Secrets.
 pub fn source(url: &str, credentials: &[(&str, &str)], certificates: &[(&str, &str)]) -> Source {
     clock::install_crypto();
     let spec = RepositorySpec {
