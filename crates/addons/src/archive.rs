@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_url_of_an_index_leads() {
+    fn index_urls_resolve_against_the_repository_url() {
         let base = "https://charts.example/stable";
         let cases = [
             (base, "web-1.tgz", "https://charts.example/stable/web-1.tgz"),
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn urls_that_are_not_fetched() {
+    fn unsafe_or_invalid_archive_urls_are_rejected() {
         let base = "https://charts.example/stable";
         let cases = [
             (

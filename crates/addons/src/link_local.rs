@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn names_that_lead_to_link_local_addresses_are_refused() {
+    async fn resolver_rejects_link_local_addresses() {
         // The system resolver accepts IP addresses as names.
         let rows = [
             ("127.0.0.1", true),

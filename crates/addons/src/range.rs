@@ -252,7 +252,7 @@ mod tests {
     use windlass_api::addon::chart::Unavailable;
 
     #[test]
-    fn ranges_mean_what_they_mean_to_helm() {
+    fn ranges_match_the_same_versions_as_in_helm() {
         let rows: &[(&str, &[&str], &[&str])] = &[
             ("1.2.3", &["1.2.3", "v1.2.3"], &["1.2.4", "1.2.3-rc.1"]),
             ("v1.2.3", &["1.2.3"], &["1.2.4"]),
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_is_refused() {
+    fn invalid_ranges_are_rejected() {
         for text in [
             "latest", "1.2.3.4", ">", "", "1.x.3", "a || 1", ">>1", "1.2.3 ||", "^^1", "-1",
         ] {
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_that_matches_is_chosen() {
+    fn newest_matching_version_is_chosen() {
         let mut offered: Vec<ChartVersion> = ["3.0.0-rc.1", "v2.1", "2.0.0", "1.1.0", "1.0.0"]
             .map(version)
             .into();
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_placed_is_not_chosen() {
+    fn library_and_unavailable_versions_are_not_chosen() {
         let mut offered: Vec<ChartVersion> = ["3.0.0", "2.0.0", "1.0.0"].map(version).into();
         offered[0].unavailable = Some(Unavailable::UnsupportedMediaType);
         offered[1].library = Some(true);

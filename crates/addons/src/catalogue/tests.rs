@@ -33,7 +33,7 @@ fn spelled(versions: &[ChartVersion]) -> Vec<&str> {
 }
 
 #[test]
-fn the_newest_and_those_in_use_are_kept_by_their_spelling() {
+fn collector_keeps_newest_and_used_versions_with_original_spelling() {
     type Row = (
         usize,
         &'static [&'static str],
@@ -100,7 +100,7 @@ fn the_newest_and_those_in_use_are_kept_by_their_spelling() {
 }
 
 #[test]
-fn what_is_invalid_is_counted_and_hides_nothing_else() {
+fn collector_counts_invalid_entries_and_keeps_valid_ones() {
     let in_use = InUse::new();
     let mut collector = Collector::new(9, &in_use);
     assert!(!collector.chart("a/b"));
@@ -121,7 +121,7 @@ fn what_is_invalid_is_counted_and_hides_nothing_else() {
 }
 
 #[test]
-fn of_two_alike_the_later_stays() {
+fn duplicate_version_with_later_creation_time_wins() {
     let at = |text: &str| Some(Time(text.parse().expect("a time")));
     let made = |created, digest: &str| {
         let mut made = entry("1.0.0");
@@ -154,7 +154,7 @@ fn of_two_alike_the_later_stays() {
 }
 
 #[test]
-fn names_of_objects_are_valid_and_never_the_same() {
+fn addon_chart_names_are_valid_and_unique() {
     let pairs = [
         ("a-chart-b", "c"),
         ("a", "b-chart-c"),
@@ -190,7 +190,7 @@ fn names_of_objects_are_valid_and_never_the_same() {
 }
 
 #[test]
-fn what_is_in_use_stays_although_the_repository_does_not_offer_it_any_more() {
+fn removed_version_stays_listed_while_in_use() {
     let chart = gathered(9, &[], &["1.0.0", "2.0.0"]);
     let before = chart_spec("stable", "web", Some(&chart), None, &[]);
     assert_eq!(before.latest.as_deref(), Some("2.0.0"));
@@ -226,7 +226,7 @@ fn what_is_in_use_stays_although_the_repository_does_not_offer_it_any_more() {
 }
 
 #[test]
-fn an_object_stays_within_its_size() {
+fn oversized_addon_chart_drops_oldest_unused_versions() {
     let mut chart = Chart::default();
     for at in (0..1000).rev() {
         let mut version = entry(&format!("1.{at}.0")).version;
@@ -245,7 +245,7 @@ fn an_object_stays_within_its_size() {
 }
 
 #[test]
-fn the_latest_is_one_that_people_want() {
+fn latest_prefers_stable_versions_that_are_not_deprecated() {
     let version = |text: &str, deprecated| ChartVersion {
         version: text.to_owned(),
         deprecated,

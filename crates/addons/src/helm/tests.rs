@@ -42,7 +42,7 @@ fn version(fields: &str) -> ChartVersion {
 }
 
 #[test]
-fn where_the_index_is() {
+fn index_url_appends_index_yaml_and_keeps_the_query() {
     let rows = [
         ("https://h", "https://h/index.yaml"),
         ("https://h/", "https://h/index.yaml"),
@@ -68,7 +68,7 @@ fn where_the_index_is() {
 }
 
 #[test]
-fn an_entry_is_taken_with_all_that_is_shown_of_it() {
+fn index_entry_fields_are_copied_to_the_chart_version() {
     let document = r#"
 apiVersion: v1
 generated: "2026-01-01T00:00:00Z"
@@ -111,7 +111,7 @@ entries:
 }
 
 #[test]
-fn scalars_keep_their_spelling() {
+fn yaml_scalars_keep_their_original_spelling() {
     let rows = [
         ("1.10", Some("1.10")),
         ("012", Some("012")),
@@ -137,7 +137,7 @@ fn scalars_keep_their_spelling() {
 }
 
 #[test]
-fn flags_and_types_are_tolerated_in_any_spelling() {
+fn optional_entry_fields_are_parsed_leniently() {
     assert_eq!(version("deprecated: false").deprecated, None);
     assert_eq!(version("deprecated: \"true\"").deprecated, Some(true));
     assert_eq!(version("type: application").library, None);
@@ -146,7 +146,7 @@ fn flags_and_types_are_tolerated_in_any_spelling() {
 }
 
 #[test]
-fn long_texts_are_cut_and_long_urls_left_out() {
+fn long_texts_are_truncated_and_long_urls_dropped() {
     let long = "ä".repeat(3000);
     let document = app(&format!(
         "[{{version: 1.0.0, description: {long}, appVersion: {long}, urls: [{long}, short.tgz]}}]"
@@ -161,7 +161,7 @@ fn long_texts_are_cut_and_long_urls_left_out() {
 
 /// Each row has a chart's versions as YAML, the number kept and the number skipped.
 #[test]
-fn bad_entries_are_left_out_and_counted_and_the_rest_is_kept() {
+fn invalid_versions_are_skipped_and_counted() {
     let rows = [
         ("[{version: 1.0.0}]", 1, 0),
         ("[{name: app, version: 1.0.0}, null]", 1, 1),
@@ -214,7 +214,7 @@ fn bad_entries_are_left_out_and_counted_and_the_rest_is_kept() {
 }
 
 #[test]
-fn bad_charts_are_left_out_and_counted_and_the_rest_is_kept() {
+fn invalid_charts_are_skipped_and_counted() {
     let long = "x".repeat(300);
     let charts = [
         "../up: [{version: 1.0.0}]",
@@ -234,7 +234,7 @@ fn bad_charts_are_left_out_and_counted_and_the_rest_is_kept() {
 }
 
 #[test]
-fn odd_names_of_charts_are_names() {
+fn unicode_and_numeric_chart_names_are_accepted() {
     let document = "apiVersion: v1\nentries:\n  Über-App_2: [{version: 1.0.0}]\n  1.10: []\n";
     let catalogue = catalogue(document);
     let names: Vec<&String> = catalogue.charts.keys().collect();
@@ -242,7 +242,7 @@ fn odd_names_of_charts_are_names() {
 }
 
 #[test]
-fn an_empty_repository_is_one() {
+fn empty_index_gives_an_empty_catalogue() {
     for document in [
         "apiVersion: v1\nentries: {}\n",
         r#"{"entries":{},"apiVersion":"v1"}"#,
@@ -253,7 +253,7 @@ fn an_empty_repository_is_one() {
 }
 
 #[test]
-fn only_wanted_charts_are_kept_and_the_others_count_as_nothing() {
+fn unrequested_charts_are_ignored_and_not_counted_as_skipped() {
     let document = "apiVersion: v1\nentries:\n  a: [{version: 1.0.0}]\n  b: [null]\n  c: []\n";
     let wanted = ["c".to_owned(), "missing".to_owned()];
     let catalogue = parse(document.as_bytes(), Some(&wanted)).unwrap();
@@ -262,7 +262,7 @@ fn only_wanted_charts_are_kept_and_the_others_count_as_nothing() {
 }
 
 #[test]
-fn what_is_no_index_is_refused() {
+fn malformed_or_oversized_indexes_are_rejected() {
     let deep = format!("{}{}", app("[]"), "x: ") + &"[".repeat(100_000);
     let deeper = format!(
         r#"{{"apiVersion":"v1","entries":{}"#,
@@ -324,7 +324,7 @@ fn what_is_no_index_is_refused() {
 }
 
 #[test]
-fn references_are_followed_to_scalars_and_never_unfolded() {
+fn yaml_aliases_are_resolved_only_for_scalars() {
     let shared =
         "apiVersion: v1\nx: &v 1.10\nentries:\n  app: [{version: 1.0.0, appVersion: *v}]\n";
     let version = &catalogue(shared).charts["app"].versions[0];
@@ -342,7 +342,7 @@ fn references_are_followed_to_scalars_and_never_unfolded() {
 
 /// A version that can't be parsed because of an unresolved alias must not be treated as removed.
 #[test]
-fn a_reference_that_is_not_followed_drops_no_version() {
+fn unresolved_yaml_alias_never_silently_drops_a_version() {
     let parsed = |versions: &str| {
         let document = format!("x: &x [a]\nm: &m {{version: 1.0.0}}\n{}", app(versions));
         parse(document.as_bytes(), None)
@@ -389,7 +389,7 @@ fn a_reference_that_is_not_followed_drops_no_version() {
 }
 
 #[test]
-fn too_many_charts_are_refused() {
+fn index_with_too_many_charts_is_rejected() {
     let charts: String = (0..51).map(|at| format!("  c{at}: []\n")).collect();
     let document = format!("apiVersion: v1\nentries:\n{charts}");
     let found = parse(document.as_bytes(), None);
@@ -397,7 +397,7 @@ fn too_many_charts_are_refused() {
 }
 
 #[test]
-fn a_truncated_document_is_never_a_catalogue() {
+fn truncated_index_is_always_rejected() {
     let whole = r#"apiVersion: v1
 generated: "2026-01-01T00:00:00Z"
 entries: {a: [{name: a, version: 1.0.0, urls: [x.tgz]}], b: [{name: b, version: 2.0.0}]}

@@ -16,7 +16,7 @@ fn named(content: &Content) -> Vec<String> {
 }
 
 #[test]
-fn lists_are_their_items_and_empty_documents_nothing() {
+fn lists_are_flattened_and_empty_documents_ignored() {
     let text = "\
 ---
 # Source: c/templates/empty.yaml
@@ -60,7 +60,7 @@ data:
 }
 
 #[test]
-fn what_becomes_of_hooks() {
+fn hooks_are_skipped_and_non_test_hooks_reported() {
     for (events, placed, told) in [
         ("test", false, None),
         ("test-success,test-failure", false, None),
@@ -88,7 +88,7 @@ fn what_becomes_of_hooks() {
 }
 
 #[test]
-fn where_objects_live() {
+fn object_namespace_follows_the_scope_of_its_kind() {
     let crd = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: x}, spec: \
                {group: own.io, scope: Cluster, names: {kind: Wide}}}";
     let discovery = |group: &str, kind: &str| match (group, kind) {
@@ -131,7 +131,7 @@ fn where_objects_live() {
 }
 
 #[test]
-fn the_namespace_of_the_release_is_handed_over() {
+fn release_namespace_is_returned_separately() {
     let text = "\
 {apiVersion: v1, kind: Namespace, metadata: {name: team, labels: {a: b}}}
 ---
@@ -144,7 +144,7 @@ fn the_namespace_of_the_release_is_handed_over() {
 }
 
 #[test]
-fn what_is_no_object_names_its_template() {
+fn invalid_object_error_names_the_template() {
     for (text, expected) in [
         ("[1]", "c/t.yaml: this is not an object"),
         ("just words", "c/t.yaml: this is not an object"),

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn the_challenge_that_is_answered() {
+    fn usable_bearer_challenge_is_preferred_to_basic() {
         let hub = "https://auth.docker.io/token";
         let cases: &[(&[&str], Option<Challenge>)] = &[
             (&[], None),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_token_endpoints_that_are_asked() {
+    fn unsafe_token_endpoints_are_rejected() {
         let cases = [
             ("https://ghcr.io", "https://ghcr.io/token", Ok(())),
             (
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_asked_for_to_read_only() {
+    fn token_scope_requests_only_read_access() {
         let cases = [
             (None, "repository:a/b:pull"),
             (Some("repository:a/b:pull"), "repository:a/b:pull"),
@@ -345,7 +345,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn a_challenge_is_found_whatever_stands_before_it(before in "[a-z=\"\\\\ ,;]{0,40}") {
+        fn challenge_is_found_after_a_malformed_header(before in "[a-z=\"\\\\ ,;]{0,40}") {
             // An unclosed quote swallows the rest of its header, but must not affect the next header.
             let headers = [before.as_str(), "Bearer realm=\"https://auth.example/\""];
             let found = choose(headers.into_iter());

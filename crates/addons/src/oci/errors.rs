@@ -114,7 +114,7 @@ mod tests {
     use crate::Fault;
 
     #[test]
-    fn the_registrys_code_decides_only_where_it_may_pass() {
+    fn only_transient_error_codes_override_the_http_status() {
         let cases = [
             (404, "NAME_UNKNOWN", Some(Fault::SourceNotFound)),
             (401, "UNAUTHORIZED", Some(Fault::AuthenticationFailed)),
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_is_no_registrys_changes_nothing() {
+    fn unrecognized_error_body_leaves_the_failure_unchanged() {
         for body in ["", "<html>", "{}", r#"{"errors":[]}"#, r#"{"errors":"x"}"#] {
             let base = Failure::of_status(404, None, "answered 404".to_owned()).unwrap();
             let found = detailed(base.clone(), None, body.as_bytes(), &Secrets::default());
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_servers_words_are_cut_and_hold_no_secret() {
+    fn registry_error_text_is_shortened_and_redacted() {
         let mut secrets = Secrets::default();
         secrets.add("hunter22");
         secrets.add("ok");

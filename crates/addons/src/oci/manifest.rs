@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn which_manifests_are_charts() {
+    fn chart_manifest_needs_a_helm_config_and_content_layer() {
         let chart = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
         let prov = "application/vnd.cncf.helm.chart.provenance.v1.prov";
         let old = "application/tar+gzip";
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_manifest_says_of_itself() {
+    fn manifest_annotations_provide_creation_time_and_description() {
         let mut body = manifest(CONFIG, &[layer(CONTENT[0], "a")]);
         body["annotations"] = json!({
             "org.opencontainers.image.created": "2026-01-02T03:04:05Z",
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_chart_yaml_adds() {
+    fn chart_yaml_fields_are_copied_to_the_version() {
         let text = r#"{"name":"web","version":"1.0.0","appVersion":"2.1","kubeVersion":">=1.28",
             "deprecated":true,"type":"library","description":"x","dependencies":[{"name":"y"}]}"#;
         let mut version = ChartVersion::default();

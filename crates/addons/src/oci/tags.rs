@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_tag_is() {
+    fn only_full_semver_or_used_tags_count_as_versions() {
         let versions = [
             ("1.2.3", "1.2.3"),
             ("v1.0.1", "v1.0.1"),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_are_kept_and_those_in_use_besides() {
+    fn newest_tags_and_tags_in_use_are_kept() {
         let tags = [
             "1.2.0",
             "0.9.0",
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_list_goes_on() {
+    fn next_page_follows_only_same_origin_links() {
         let page = "https://reg.example:5000/v2/a/b/tags/list?n=1000";
         let next = "https://reg.example:5000/v2/a/b/tags/list?n=1000&last=1.0";
         type Next = Result<Option<&'static str>, &'static str>;
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_may_have_no_tags() {
+    fn tag_page_accepts_null_or_missing_tags() {
         let cases = [
             (r#"{"name":"a","tags":["1.0"]}"#, Some(1)),
             (r#"{"name":"a","tags":null}"#, None),
@@ -293,7 +293,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_header_of_a_registry_leads_astray(header in "[<>;,\" =a-z/:?.@-]{0,60}") {
+        fn arbitrary_link_header_never_leads_to_another_origin(header in "[<>;,\" =a-z/:?.@-]{0,60}") {
             let page = Url::parse("https://reg.example/v2/a/tags/list").unwrap();
             if let Ok(Some(next)) = next_page(&page, std::iter::once(header.as_str())) {
                 proptest::prop_assert_eq!(next.origin(), page.origin());
@@ -301,7 +301,7 @@ mod tests {
         }
 
         #[test]
-        fn a_tag_and_its_version_name_each_other(tag in "v?[0-9]{1,3}(\\.[0-9]{1,3}){0,2}(-[a-z]{1,5})?(_[a-z]{1,5})?") {
+        fn tag_round_trips_through_its_version(tag in "v?[0-9]{1,3}(\\.[0-9]{1,3}){0,2}(-[a-z]{1,5})?(_[a-z]{1,5})?") {
             if let Kind::Version(found) = kind(&tag, &[]) {
                 proptest::prop_assert_eq!(tag_of(&found.version.text), tag);
             }

@@ -58,7 +58,7 @@ fn places(envelopes: &[Envelope]) -> BTreeMap<(Option<String>, String), String> 
 }
 
 #[test]
-fn what_is_packed_is_what_comes_out() {
+fn packed_objects_are_unchanged_when_envelopes_are_opened() {
     let objects = vec![
         map(None, "system:reader", 1),
         map(Some("team"), "a", 1),
@@ -99,7 +99,7 @@ fn what_is_packed_is_what_comes_out() {
 }
 
 #[test]
-fn what_no_envelope_takes_is_named() {
+fn packing_error_names_the_rejected_object() {
     let object = |version: &str, kind: &str, namespace: Option<&str>| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x", "namespace": namespace}});
     let envelope = object(
         "placement.kubernetes-fleet.io/v1beta1",
@@ -165,7 +165,7 @@ fn what_no_envelope_takes_is_named() {
 }
 
 #[test]
-fn names_and_keys_fit_and_differ() {
+fn envelope_names_and_keys_are_valid_and_unique() {
     let long = "a".repeat(250);
     let names = ["web", "web-1", "web-1-0", "w.eb", &long, &"a".repeat(249)].map(|addon| {
         let name = pack(addon, vec![map(None, "x", 1)], &allow())
@@ -208,7 +208,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn every_object_is_in_one_envelope_that_fits(objects in some_objects(), turn in 0..1000_usize) {
+    fn every_object_is_packed_once_within_envelope_limits(objects in some_objects(), turn in 0..1000_usize) {
         let envelopes = pack("web", objects.clone(), &allow()).unwrap();
         for envelope in &envelopes {
             let text = envelope.object(&mark("web"), envelopes.len()).to_string();
@@ -229,7 +229,7 @@ proptest! {
     }
 
     #[test]
-    fn an_object_more_moves_others_only_out_of_its_own_envelope(objects in some_objects(), size in 1..400_000_usize) {
+    fn adding_an_object_splits_at_most_one_envelope(objects in some_objects(), size in 1..400_000_usize) {
         let before = pack("web", objects.clone(), &allow()).unwrap();
         let mut more = objects;
         more.push(map(Some("a"), "another", size));
@@ -244,7 +244,7 @@ proptest! {
 
 /// Charts often repeat the objects of their subcharts.
 #[test]
-fn what_is_there_twice_counts_once() {
+fn duplicate_objects_are_packed_once() {
     let object = |version: &str, kind: &str, namespace: Option<&str>| {
         let metadata = json!({"name": "x", "namespace": namespace});
         json!({"apiVersion": version, "kind": kind, "metadata": metadata})
@@ -267,7 +267,7 @@ fn what_is_there_twice_counts_once() {
 }
 
 #[test]
-fn reserved_namespaces_are_written_to_where_the_addon_may() {
+fn reserved_namespaces_are_allowed_only_if_the_addon_lists_them() {
     let binding = |namespace: &str| {
         json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding",
             "metadata": {"name": "reader", "namespace": namespace}})

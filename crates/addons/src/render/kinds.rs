@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_version_has() {
+    fn built_in_kinds_depend_on_the_kubernetes_version() {
         for (version, kind, expected) in [
             (NEWEST, "policy/v1/PodDisruptionBudget", true),
             (NEWEST, "policy/v1beta1/PodDisruptionBudget", false),

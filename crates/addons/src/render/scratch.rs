@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_old_folders_of_ours_are_swept() {
+    fn sweep_deletes_only_old_render_directories() {
         let parent = Scratch::new(&std::env::temp_dir()).unwrap();
         let old = fs::FileTimes::new()
             .set_modified(std::time::UNIX_EPOCH + Duration::from_secs(1_700_000_000));

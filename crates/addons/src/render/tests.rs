@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_digest_counts_all_inputs_and_no_order() {
+fn render_digest_covers_all_inputs_and_ignores_order() {
     let request = RenderRequest {
         chart_digest: "c".to_owned(),
         release: "r".to_owned(),
@@ -40,7 +40,7 @@ fn the_digest_counts_all_inputs_and_no_order() {
 }
 
 #[test]
-fn what_helm_would_misread_is_refused() {
+fn invalid_render_requests_are_rejected() {
     let good = RenderRequest {
         release: "web".to_owned(),
         namespace: "team".to_owned(),
@@ -66,13 +66,13 @@ fn what_helm_would_misread_is_refused() {
 }
 
 #[test]
-fn messages_are_cut_between_characters() {
+fn long_error_messages_are_shortened_at_character_boundaries() {
     let error = RenderError::new(RenderFault::ChartRejected, "ж".repeat(2000));
     assert!(error.message.len() <= 1024 && error.message.contains("ж…ж"));
 }
 
 #[test]
-fn who_gave_no_usable_answer_is_asked_again_soon() {
+fn helm_version_is_rechecked_after_failure_or_replacement() {
     let at = clock::monotonic();
     let file = (1, 2, 3, 4, 5);
     let error = RenderError::new(RenderFault::HelmNotUsable, "no answer");

@@ -43,7 +43,7 @@ fn of(url: &str) -> Result<(Protocol, String), Fault> {
 }
 
 #[test]
-fn urls() {
+fn repository_urls_are_validated_and_normalized() {
     use Protocol::{Helm, Oci};
     let invalid = Err(Fault::InvalidRepositoryUrl);
     let rows = [
@@ -114,7 +114,7 @@ fn urls() {
 }
 
 #[test]
-fn an_oci_url_without_a_name_does_with_charts_beside_it() {
+fn oci_url_needs_no_path_if_charts_are_listed() {
     let mut spec = spec("oci://h");
     spec.charts = Some(vec!["app".to_owned()]);
     assert!(Source::of(&spec, None, None).is_ok());
@@ -131,7 +131,7 @@ fn an_oci_url_without_a_name_does_with_charts_beside_it() {
 }
 
 #[test]
-fn a_registry_on_a_loopback_host_speaks_plain_http_unless_the_spec_says_otherwise() {
+fn loopback_registry_defaults_to_plain_http() {
     for (url, plain, scheme) in [
         ("oci://127.0.0.1:5000/app", None, "http"),
         ("oci://127.0.0.1:5000/app", Some(true), "http"),
@@ -148,7 +148,7 @@ fn a_registry_on_a_loopback_host_speaks_plain_http_unless_the_spec_says_otherwis
 }
 
 #[test]
-fn shapes_of_credentials() {
+fn credential_secrets_are_parsed_and_validated() {
     let docker = |entries: &str| format!(r#"{{"auths":{{{entries}}},"credsStore":"x"}}"#);
     // Base64 of `me:secret` and `other:word`.
     let (ours, other) = (
@@ -307,7 +307,7 @@ fn shapes_of_credentials() {
 }
 
 #[test]
-fn shapes_of_certificates() {
+fn certificate_secrets_are_parsed_and_validated() {
     let garbled = CA.replace('M', "N");
     let header_only = "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n";
     let rows: [(Pairs<'_>, Option<&str>); 13] = [
@@ -359,7 +359,7 @@ fn shapes_of_certificates() {
 }
 
 #[test]
-fn the_digest_tells_what_decides_where_and_as_whom() {
+fn source_digest_covers_only_location_and_access_settings() {
     let digest = |spec: &RepositorySpec, data: &[(&str, &str)], certificates: &[(&str, &str)]| {
         let some = |data: &[(&str, &str)]| (!data.is_empty()).then(|| secret(data));
         let (data, certificates) = (some(data), some(certificates));
@@ -417,7 +417,7 @@ fn the_digest_tells_what_decides_where_and_as_whom() {
 }
 
 #[test]
-fn durations_and_bounds() {
+fn timeout_and_max_versions_are_defaulted_and_clamped() {
     let rows = [
         (None, 60_000),
         (Some("2m"), 120_000),

@@ -43,7 +43,7 @@ fn find<'a>(rendered: &'a Rendered, kind: &str, name: &str) -> &'a Value {
 }
 
 #[tokio::test]
-async fn a_chart_comes_to_its_objects() {
+async fn sample_chart_renders_to_the_expected_objects() {
     let bed = Bed::new();
     let rendered = render(&bed, json!({"replicas": 3, "text": "from the user: \"x\""}))
         .await
@@ -96,7 +96,7 @@ async fn a_chart_comes_to_its_objects() {
 }
 
 #[tokio::test]
-async fn yaml_means_what_it_means_to_helm() {
+async fn yaml_scalars_are_parsed_as_helm_parses_them() {
     let rendered = render(&Bed::new(), Value::Null).await.unwrap();
     let as_helm_reads = &find(&rendered, "ConfigMap", "web-config")["data"]["asHelmReads"];
     let mut expected: Value = serde_json::from_str(as_helm_reads.as_str().unwrap()).unwrap();
@@ -106,7 +106,7 @@ async fn yaml_means_what_it_means_to_helm() {
 }
 
 #[tokio::test]
-async fn the_namespace_of_the_release_is_not_among_the_objects() {
+async fn release_namespace_is_excluded_from_the_rendered_objects() {
     let rendered = render(&Bed::new(), json!({"namespace": true}))
         .await
         .unwrap();
@@ -123,7 +123,7 @@ async fn the_namespace_of_the_release_is_not_among_the_objects() {
 }
 
 #[tokio::test]
-async fn a_chart_is_told_about_the_clusters() {
+async fn chart_sees_the_requested_kubernetes_and_api_versions() {
     let bed = Bed::new();
     let plain = render(&bed, Value::Null).await.unwrap();
     let told = RenderRequest {
@@ -144,7 +144,7 @@ async fn a_chart_is_told_about_the_clusters() {
 }
 
 #[tokio::test]
-async fn what_the_caller_knows_of_kinds_counts() {
+async fn unknown_kinds_get_their_scope_from_the_caller() {
     let bed = Bed::new();
     let scope = |group: &str, _: &str| (group == "elsewhere.io").then_some(KindScope::Cluster);
     let rendered = bed
@@ -158,7 +158,7 @@ async fn what_the_caller_knows_of_kinds_counts() {
 }
 
 #[tokio::test]
-async fn random_values_show_in_the_digest() {
+async fn random_chart_values_change_the_output_digest() {
     let bed = Bed::new();
     let mut digests = Vec::new();
     for random in [false, false, true, true] {
@@ -170,7 +170,7 @@ async fn random_values_show_in_the_digest() {
 }
 
 #[tokio::test]
-async fn what_helm_says_of_a_bad_chart_or_bad_values() {
+async fn invalid_chart_or_values_error_names_the_cause() {
     let bed = Bed::new();
     let chart = "apiVersion: v2\nname: c\nversion: 1.0.0\n";
     let needs = format!("{chart}dependencies: [{{name: other, version: 1.0.0, repository: ''}}]\n");
@@ -237,7 +237,7 @@ async fn what_helm_says_of_a_bad_chart_or_bad_values() {
 }
 
 #[tokio::test]
-async fn a_chart_that_takes_too_much_is_stopped() {
+async fn render_stops_at_memory_output_and_time_limits() {
     let bed = Bed::with(Some(helm()), |limits| limits.memory = 256 * 1024 * 1024);
     let error = fails(&bed, json!({"wrong": "memory"})).await;
     assert_eq!(error.fault, RenderFault::MemoryLimit, "{error}");
@@ -255,7 +255,7 @@ async fn a_chart_that_takes_too_much_is_stopped() {
 }
 
 #[tokio::test]
-async fn helm_is_found_where_it_is_or_missed_in_plain_words() {
+async fn missing_helm_error_names_the_flag() {
     let nowhere = Bed::with(Some("/nonexistent/helm".into()), |_| {});
     let error = fails(&nowhere, Value::Null).await;
     assert_eq!(error.fault, RenderFault::HelmNotFound);
@@ -286,7 +286,7 @@ async fn helm_is_found_where_it_is_or_missed_in_plain_words() {
 }
 
 #[tokio::test]
-async fn a_helm_that_hangs_is_asked_once_for_all() {
+async fn concurrent_renders_share_one_hanging_version_check() {
     let bed = Bed::scripted("echo v3.16.0");
     let script = "#!/bin/sh\necho asked >>../../asked\nexec sleep 300\n";
     std::fs::write(bed.script(), script).unwrap();
@@ -314,7 +314,7 @@ async fn a_helm_that_hangs_is_asked_once_for_all() {
 }
 
 #[tokio::test]
-async fn helm_sees_nothing_of_the_environment() {
+async fn helm_does_not_inherit_environment_variables() {
     let bed = Bed::scripted(
         "echo 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: e}\ndata:'\n\
          /usr/bin/env | /usr/bin/sed 's/^/  /; s/=/: /'",
@@ -346,7 +346,7 @@ async fn helm_sees_nothing_of_the_environment() {
 }
 
 #[tokio::test]
-async fn the_kernel_holds_the_limits_too() {
+async fn helm_runs_with_cpu_and_memory_rlimits() {
     // The limits are set shortly after the start, so the script waits for them.
     let bed = Bed::scripted(
         "until [ $(ulimit -t) != unlimited ]; do :; done\n\
@@ -359,7 +359,7 @@ async fn the_kernel_holds_the_limits_too() {
 }
 
 #[tokio::test]
-async fn nothing_is_left_of_a_render_that_nobody_waits_for() {
+async fn aborted_render_leaves_no_processes_or_files() {
     for stop in ["time", "drop"] {
         // The background process keeps the pipes open, and would outlive its parent.
         let bed = Bed::scripted(
@@ -391,7 +391,7 @@ async fn nothing_is_left_of_a_render_that_nobody_waits_for() {
 }
 
 #[tokio::test]
-async fn two_at_once_and_no_more() {
+async fn at_most_two_helm_processes_run_at_once() {
     let bed = Bed::scripted(
         "mkdir -p ../../turns; : >../../turns/$$; ls ../../turns | wc -l >>../../counts; sleep 0.1; rm ../../turns/$$",
     );
@@ -410,14 +410,14 @@ async fn two_at_once_and_no_more() {
 }
 
 #[test]
-fn the_limits_are_those_of_the_documentation() {
+fn default_render_limits_match_the_documented_values() {
     let limits = Limits::default();
     assert_eq!(limits.time, Duration::from_secs(30));
     assert_eq!((limits.memory, limits.output), (1 << 29, 16 << 20));
 }
 
 #[tokio::test]
-async fn a_schema_leads_helm_nowhere() {
+async fn helm_does_not_fetch_refs_in_a_values_schema() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -25,7 +25,7 @@ async fn reading(source: &Source) -> Result<Reading, Failure> {
 }
 
 #[tokio::test]
-async fn credentials_go_to_the_server_in_their_form() {
+async fn credentials_are_sent_as_basic_or_bearer_authorization() {
     let rows = [
         (&[][..], None),
         (BASIC, Some("Basic cm9ib3Q6c2VzYW1l")),
@@ -73,7 +73,7 @@ async fn a_redirect_keeps_credentials_only_at_the_same_host_and_port() {
 }
 
 #[tokio::test]
-async fn a_redirect_with_credentials_of_its_own_does_not_send_them() {
+async fn credentials_in_a_redirect_url_are_not_sent() {
     let other = Server::start(|_, _| index()).await;
     let away = other.url.replace("http://", "http://mallory:trap@");
     let server = Server::start(move |_, _| answer(302, &[("location", &away)], "")).await;
@@ -82,7 +82,7 @@ async fn a_redirect_with_credentials_of_its_own_does_not_send_them() {
 }
 
 #[tokio::test]
-async fn some_redirects_are_not_followed() {
+async fn unsafe_invalid_or_looping_redirects_fail() {
     let rejected = Some(Fault::SourceRejectedRequest);
     let rows = [
         (
@@ -108,7 +108,7 @@ async fn some_redirects_are_not_followed() {
 }
 
 #[tokio::test]
-async fn https_does_not_become_http() {
+async fn redirect_from_https_to_http_is_rejected() {
     let plain = Server::start(|_, _| index()).await;
     let to = plain.url.clone();
     let server = Server::start_tls(false, move |_, _| answer(302, &[("location", &to)], "")).await;
@@ -124,7 +124,7 @@ async fn https_does_not_become_http() {
 }
 
 #[tokio::test]
-async fn http_may_become_https_without_credentials() {
+async fn redirect_from_http_to_https_drops_credentials() {
     let server = Server::start_tls(false, |_, _| index()).await;
     let to = server.url.clone();
     let plain = Server::start(move |_, _| answer(308, &[("location", &to)], "")).await;
@@ -135,7 +135,7 @@ async fn http_may_become_https_without_credentials() {
 }
 
 #[tokio::test]
-async fn servers_are_trusted_by_the_given_authority_alone() {
+async fn private_server_certificate_needs_its_ca_or_skip_verify() {
     let server = Server::start_tls(false, |_, _| index()).await;
     let failure = reading(&source(&server.url, &[], &[])).await.unwrap_err();
     let message = failure.to_string();
@@ -156,7 +156,7 @@ async fn servers_are_trusted_by_the_given_authority_alone() {
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_shown_to_its_server_and_to_no_other() {
+async fn client_certificate_is_sent_only_to_the_repository_origin() {
     let wanting = Server::start_tls(true, |_, _| index()).await;
     let (certificate, key) = CLIENT;
     let pair = [("ca.crt", CA), ("tls.crt", certificate), ("tls.key", key)];
@@ -217,7 +217,7 @@ fn attempt(url: &str, secret: &[(&str, String)], certificates: bool) -> String {
 type Row = (String, Vec<(&'static str, String)>, bool);
 
 #[test]
-fn no_text_of_an_error_or_a_source_holds_a_secret() {
+fn errors_and_debug_output_contain_no_secrets() {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()

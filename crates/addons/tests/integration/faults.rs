@@ -57,7 +57,7 @@ type Headers = &'static [(&'static str, &'static str)];
 type Row = (fn() -> Response, Class, &'static str, usize);
 
 #[tokio::test]
-async fn each_wrong_answer_has_its_class() {
+async fn faulty_responses_are_classified_as_terminal_or_transient() {
     let rows: &[Row] = &[
         (
             || answer(400, &[], ""),
@@ -222,7 +222,7 @@ async fn each_wrong_answer_has_its_class() {
 }
 
 #[tokio::test]
-async fn a_good_answer_is_read_however_it_is_packed() {
+async fn index_is_read_as_yaml_or_json_optionally_gzipped() {
     let json = r#"{"apiVersion":"v1","entries":{"app":[{"name":"app","version":"1.2.3"}]}}"#;
     let rows: [(Headers, Vec<u8>); 5] = [
         (&[], INDEX.as_bytes().to_vec()),
@@ -254,7 +254,7 @@ async fn a_good_answer_is_read_however_it_is_packed() {
 }
 
 #[tokio::test]
-async fn what_passes_within_a_reading_is_no_failure() {
+async fn transient_errors_are_retried_within_one_read() {
     let faults: [fn() -> Response; 3] = [|| answer(500, &[], ""), cut, || answer(429, &[], "")];
     for fault in faults {
         let server =
@@ -265,7 +265,7 @@ async fn what_passes_within_a_reading_is_no_failure() {
 }
 
 #[tokio::test]
-async fn a_server_that_says_how_long_is_left_alone() {
+async fn retry_after_header_prevents_immediate_retries() {
     let date = (clock::now() + Duration::from_secs(100)).strftime("%a, %d %b %Y %H:%M:%S GMT");
     let rows = [
         (429, "120".to_owned(), 120),
@@ -294,7 +294,7 @@ async fn a_server_that_says_how_long_is_left_alone() {
 }
 
 #[tokio::test]
-async fn an_unchanged_document_is_not_sent_again() {
+async fn unchanged_index_is_not_downloaded_again() {
     let server = Server::start(|seen: &Seen, _| {
         let known = (
             seen.header("if-none-match"),
@@ -334,7 +334,7 @@ async fn an_unchanged_document_is_not_sent_again() {
 }
 
 #[tokio::test]
-async fn slow_and_absent_servers_end_with_the_time_and_say_what_was_missing() {
+async fn slow_or_unreachable_server_error_names_the_cause() {
     let server = Server::start(|_, _| slow()).await;
     let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let silent = format!("http://{}", mute.local_addr().unwrap());
@@ -360,7 +360,7 @@ async fn slow_and_absent_servers_end_with_the_time_and_say_what_was_missing() {
 }
 
 #[tokio::test]
-async fn the_time_runs_over_all_tries_and_the_real_cause_is_told() {
+async fn timeout_during_a_retry_also_reports_the_first_error() {
     let server = Server::start(|_, before| {
         if before == 0 {
             answer(500, &[], "")

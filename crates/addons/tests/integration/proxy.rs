@@ -8,7 +8,7 @@ use crate::server::{Server, index, source};
 
 /// The proxy is the only server in this test, so a direct request fails.
 #[tokio::test]
-async fn a_repository_is_asked_through_the_proxy_unless_no_proxy_names_it() {
+async fn requests_use_the_proxy_unless_no_proxy_matches() {
     let proxy = Server::start(|_, _| index()).await;
     let address = proxy.url.strip_prefix("http://").unwrap().to_owned();
     let repository = "http://0.0.0.0:1/index.yaml";

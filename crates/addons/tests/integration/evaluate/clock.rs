@@ -28,7 +28,7 @@ fn says(addon: &Addon, type_: &str) -> String {
 }
 
 #[test]
-fn a_life() {
+fn processing_clock_starts_times_out_and_resets() {
     enum Step {
         Pass(Outcome),
         Digest(&'static [u8]),
@@ -100,7 +100,7 @@ fn a_life() {
 }
 
 #[test]
-fn it_is_looked_at_when_time_is_up() {
+fn addon_is_requeued_at_its_timeout() {
     let mut addon = timed();
     addon.now = at("12:00:00");
     assert_eq!(addon.pass(&rendered(Placed::Progressing)), Some(TEN));
@@ -122,7 +122,7 @@ fn it_is_looked_at_when_time_is_up() {
 
 /// The timeout can expire during the delay before a retry.
 #[test]
-fn time_is_up_between_two_attempts() {
+fn timeout_is_reported_between_retries() {
     let mut addon = timed();
     addon.now = at("12:00:00");
     addon.pass(&failed());
@@ -142,7 +142,7 @@ fn time_is_up_between_two_attempts() {
 }
 
 #[test]
-fn what_it_is_to_come_to() {
+fn processing_digest_covers_spec_and_render_but_not_timeout() {
     let addon = |version: &str, timeout: Option<&str>| -> addon::Addon {
         serde_json::from_value(serde_json::json!({
             "metadata": {"name": "web"},
@@ -171,7 +171,7 @@ fn what_it_is_to_come_to() {
 
 proptest! {
     #[test]
-    fn any_history(
+    fn timeout_is_reported_exactly_when_processing_exceeds_it(
         steps in proptest::collection::vec((outcome(), 0..400_i64, proptest::bool::weighted(0.1)), 1..60),
     ) {
         let mut addon = timed();

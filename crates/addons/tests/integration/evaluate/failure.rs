@@ -21,7 +21,7 @@ fn of(code: u16) -> Option<Failure> {
 }
 
 #[test]
-fn status_codes() {
+fn status_codes_are_classified_as_terminal_or_transient() {
     use Fault::{AuthenticationFailed, SourceNotFound, SourceRejectedRequest};
     let rows: [(&[u16], Option<Fault>); 5] = [
         (&[401, 403], Some(AuthenticationFailed)),
@@ -57,14 +57,14 @@ fn status_codes() {
 }
 
 #[test]
-fn every_code_from_400_is_a_failure() {
+fn every_status_code_from_400_up_is_a_failure() {
     for code in 400..=u16::MAX {
         assert!(of(code).is_some(), "{code}");
     }
 }
 
 #[test]
-fn reasons_are_words_that_conditions_accept_and_differ() {
+fn each_fault_has_a_distinct_condition_reason() {
     let reasons: BTreeSet<_> = ALL.iter().map(|fault| fault.reason()).collect();
     assert_eq!(reasons.len(), ALL.len());
     assert_eq!(
@@ -82,7 +82,7 @@ fn reasons_are_words_that_conditions_accept_and_differ() {
 }
 
 #[test]
-fn a_failure_that_may_pass_asks_for_no_time_by_itself() {
+fn new_failures_have_no_retry_after_delay() {
     let failure = Failure::transient("connection reset");
     assert_eq!((failure.fault(), failure.retry_after()), (None, None));
     let failure = Failure::terminal(Fault::IndexTooLarge, "over 100 MiB");

@@ -148,19 +148,19 @@ const STEPS: [Step; 8] = [
 // URLs and Secrets affect the status only through one digest, so varying both adds no new behaviour. These tests vary
 // one at a time. The module `random` combines them.
 #[test]
-fn every_state_with_another_url() {
+fn invariants_hold_in_all_states_with_url_changes() {
     let steps = [&STEPS[..], &[Url::Other, Url::Bad].map(Step::Url)].concat();
     explored("urls", Machine::new(Inner::None), &steps, 10_000);
 }
 
 #[test]
-fn every_state_with_another_secret() {
+fn invariants_hold_in_all_states_with_secret_changes() {
     let steps = [&STEPS[..], &[Step::Secret(Secret::Other)]].concat();
     explored("Secrets", Machine::new(Inner::None), &steps, 5_500);
 }
 
 #[test]
-fn every_state_with_an_internal_repository() {
+fn invariants_hold_in_all_states_with_an_internal_repository() {
     let inner = [Inner::None, Inner::Ready, Inner::NotReady, Inner::Stalled].map(Step::Inner);
     let left_out = [Step::Request, Step::Clock(SignedDuration::from_hours(-3))];
     let kept = STEPS.into_iter().filter(|step| !left_out.contains(step));

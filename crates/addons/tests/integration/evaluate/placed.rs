@@ -149,7 +149,7 @@ pub fn rendered(placed: fn(String) -> Placed) -> Outcome {
 }
 
 #[test]
-fn every_outcome() {
+fn each_outcome_sets_the_expected_addon_conditions() {
     let rows = [
         (
             Outcome::Refused(why("HelmNotFound")),
@@ -212,7 +212,7 @@ fn every_outcome() {
 }
 
 #[test]
-fn failures_are_tried_again_after_5_s_to_2_min() {
+fn retry_delay_doubles_from_5_seconds_to_2_minutes() {
     let mut addon = Addon::new();
     let bases = [5, 10, 20, 40, 80, 120, 120, 120, 120, 120];
     for (before, base) in bases.into_iter().enumerate() {
@@ -235,7 +235,7 @@ fn failures_are_tried_again_after_5_s_to_2_min() {
 }
 
 #[test]
-fn a_server_that_asks_us_to_stay_away_gets_that_up_to_the_bound() {
+fn retry_after_is_honoured_up_to_ten_minutes() {
     // Columns: Retry-After, jitter, expected delay.
     let rows = [
         (0, 0.0, 5),
@@ -259,7 +259,7 @@ fn a_server_that_asks_us_to_stay_away_gets_that_up_to_the_bound() {
 }
 
 #[test]
-fn the_message_tells_what_is_rendered() {
+fn rendered_message_reports_version_object_count_and_warnings() {
     let mut addon = Addon::new();
     let message = |addon: &mut Addon| {
         addon.pass(&rendered(Placed::Available));
@@ -293,7 +293,7 @@ pub fn outcome() -> impl Strategy<Value = Outcome> {
 
 proptest! {
     #[test]
-    fn any_history(
+    fn addon_status_invariants_hold_for_random_outcomes(
         steps in proptest::collection::vec(
             (outcome(), -1.0..=1.0_f64, -2_000_000..2_000_000_i64, proptest::bool::weighted(0.1)), 1..40),
         failures in proptest::option::of(any::<i32>()),

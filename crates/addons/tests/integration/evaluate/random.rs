@@ -118,7 +118,7 @@ fn status() -> impl Strategy<Value = RepositoryStatus> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
     #[test]
-    fn any_history(steps in proptest::collection::vec(step(), 1..60)) {
+    fn repository_status_invariants_hold_for_random_steps(steps in proptest::collection::vec(step(), 1..60)) {
         let mut machine = Machine::new(Inner::None);
         for step in steps {
             machine.step(step);
@@ -128,7 +128,7 @@ proptest! {
     }
 
     #[test]
-    fn five_failures_stall_it_and_it_is_tried_again_for_ever(
+    fn repository_stalls_after_five_failures_but_keeps_retrying(
         jitters in proptest::collection::vec(-1.0..=1.0_f64, 6..20), interval in 30..86_400_i64,
         was_read in any::<bool>(),
     ) {
@@ -151,7 +151,7 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
     #[test]
-    fn any_status_is_put_right(
+    fn arbitrary_stored_status_is_corrected_in_one_pass(
         current in status(), generation in 1..4_i64, suspended in any::<bool>(),
         what in 0..5_u8, internal in 0..3_u8,
     ) {

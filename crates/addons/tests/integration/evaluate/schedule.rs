@@ -25,7 +25,7 @@ fn distance(interval: SignedDuration, failures: i32, jitter: f64) -> SignedDurat
 }
 
 #[test]
-fn five_minutes_as_in_the_reference() {
+fn default_interval_backs_off_to_one_hour_with_jitter() {
     // Columns: failures, then the base, shortest and longest delay, then the same three summed since the first failure.
     let rows = [
         (0, 300, 270, 330, None),
@@ -54,7 +54,7 @@ fn five_minutes_as_in_the_reference() {
 }
 
 #[test]
-fn other_intervals_as_in_the_reference() {
+fn backoff_is_capped_at_one_hour_or_the_interval() {
     let bases = |interval| (1..=6).map(|n| delay(interval, n).as_secs() / 60).collect();
     let rows: [(i64, Vec<i64>); 5] = [
         (5, vec![5, 10, 20, 40, 60, 60]),
@@ -75,7 +75,7 @@ fn other_intervals_as_in_the_reference() {
 }
 
 #[test]
-fn the_third_failure_at_noon_is_tried_again_at_12_19_12() {
+fn third_failure_is_retried_after_four_intervals_with_jitter() {
     let mut case = Case::healthy();
     case.pass(transient("refused"));
     case.pass(transient("refused"));
@@ -88,7 +88,7 @@ fn the_third_failure_at_noon_is_tried_again_at_12_19_12() {
 }
 
 #[test]
-fn a_terminal_401_at_noon_is_tried_again_at_13_00_and_one_success_ends_it() {
+fn terminal_failure_is_retried_after_an_hour_and_recovers() {
     let mut case = Case::healthy().with(|case| case.now = at("12:00:00"));
     let decision = case.pass(terminal(Fault::AuthenticationFailed, "401"));
     assert_eq!(times(case.now, &decision), "n=5 next=1h look=1h");
@@ -107,7 +107,7 @@ fn a_terminal_401_at_noon_is_tried_again_at_13_00_and_one_success_ends_it() {
 }
 
 #[test]
-fn retry_after_is_kept_between_the_delay_and_the_cap() {
+fn retry_after_is_clamped_between_the_backoff_and_the_cap() {
     // Columns: Retry-After, earlier failures, jitter, expected delay.
     let rows = [
         (0, 0, 0.0, 300),
@@ -142,7 +142,7 @@ fn retry_after_is_kept_between_the_delay_and_the_cap() {
 }
 
 #[test]
-fn retry_after_counts_from_the_answer_and_not_from_the_second_that_it_came_in() {
+fn retry_after_is_rounded_up_to_a_whole_second() {
     let now = at("12:00:00.900");
     let asked = Some(seconds(420));
     let found = next(now, minutes(5), 1, asked, 0.0);
@@ -150,7 +150,7 @@ fn retry_after_counts_from_the_answer_and_not_from_the_second_that_it_came_in() 
 }
 
 #[test]
-fn due_is_what_has_come_and_what_no_schedule_gives() {
+fn sync_is_due_if_scheduled_time_is_past_or_implausible() {
     let now = at("12:00:00");
     let rows = [
         (None, minutes(5), true),
@@ -172,7 +172,7 @@ fn due_is_what_has_come_and_what_no_schedule_gives() {
 }
 
 #[test]
-fn a_look_is_at_least_a_second_off() {
+fn requeue_delay_is_at_least_one_second() {
     let now = at("12:00:00");
     assert_eq!(until(now, now), seconds(1));
     assert_eq!(until(now, at("11:00:00")), seconds(1));
@@ -181,7 +181,7 @@ fn a_look_is_at_least_a_second_off() {
 }
 
 #[test]
-fn intervals_of_specs() {
+fn spec_interval_is_parsed_clamped_or_defaulted() {
     let rows = [
         (None, DEFAULT_INTERVAL),
         (Some("10m"), minutes(10)),
@@ -203,7 +203,7 @@ fn intervals_of_specs() {
 }
 
 #[test]
-fn nothing_overflows() {
+fn schedule_does_not_overflow_on_extreme_inputs() {
     for failures in [i32::MIN, -1, 0, 1, 63, 64, i32::MAX] {
         for given in [
             SignedDuration::MIN,
@@ -233,7 +233,7 @@ fn nothing_overflows() {
 }
 
 #[test]
-fn addoncharts_that_could_not_be_written_are_tried_again_soon() {
+fn failed_addon_chart_writes_are_retried_after_30_seconds() {
     let mut case = Case::healthy();
     for _ in 0..20 {
         let decision = case.pass(unwritten());
@@ -247,7 +247,7 @@ fn addoncharts_that_could_not_be_written_are_tried_again_soon() {
 
 proptest! {
     #[test]
-    fn next_is_within_its_bounds(
+    fn next_sync_time_stays_within_jitter_and_cap(
         nanos in 0..1_000_000_000_i64, given in 30_000..86_400_000_i64, failures in 0..9_i32,
         asked in proptest::option::of(0..200_000_000_i64), jitter in -1.0..=1.0_f64,
     ) {
@@ -270,7 +270,7 @@ proptest! {
     }
 
     #[test]
-    fn delays_grow_with_failures_and_never_pass_the_cap(given in 30..86_400_i64) {
+    fn delays_grow_with_failures_up_to_the_cap(given in 30..86_400_i64) {
         let interval = seconds(given);
         for n in 1..9 {
             prop_assert!(delay(interval, n) <= delay(interval, n + 1));
@@ -280,7 +280,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_an_interval_within_bounds(text in ".{0,20}") {
+    fn arbitrary_interval_text_gives_a_value_within_bounds(text in ".{0,20}") {
         let found = interval(Some(&text));
         prop_assert!((SHORTEST_INTERVAL..=LONGEST_INTERVAL).contains(&found));
     }

@@ -348,7 +348,7 @@ fn rows() -> Vec<Row> {
 }
 
 #[test]
-fn every_row() {
+fn each_case_gives_the_expected_conditions_and_schedule() {
     for (branches, name, mut case, attempt, expected, expected_times, kstatus) in rows() {
         let tried = attempt != Attempt::None;
         let decision = case.pass(attempt);
@@ -368,7 +368,7 @@ fn every_row() {
 }
 
 #[test]
-fn every_branch_has_rows() {
+fn every_condition_branch_has_a_test_case() {
     let rows = rows();
     let mut counts: BTreeMap<&str, usize> = BRANCHES.iter().map(|branch| (*branch, 0)).collect();
     for (branches, name, ..) in &rows {
@@ -382,7 +382,7 @@ fn every_branch_has_rows() {
 }
 
 #[test]
-fn times_digests_and_counts_of_each_outcome() {
+fn attempt_result_decides_which_times_and_digests_are_updated() {
     let case = Case::healthy();
     let was = case.current.clone();
     let own = case.digest.unwrap().to_string();
@@ -423,7 +423,7 @@ fn times_digests_and_counts_of_each_outcome() {
 }
 
 #[test]
-fn a_request_is_answered_once_by_the_attempt_that_follows_it() {
+fn sync_request_triggers_exactly_one_attempt() {
     let mut case = Case::healthy();
     assert!(!case.should_attempt());
     case.request = Some("10:00".to_owned());
@@ -448,7 +448,7 @@ fn a_request_is_answered_once_by_the_attempt_that_follows_it() {
 }
 
 #[test]
-fn nothing_is_tried_that_cant_work() {
+fn suspended_or_misconfigured_repository_is_not_read() {
     type Row = (&'static str, fn(&mut Case), bool);
     let rows: [Row; 9] = [
         ("new", |_| {}, true),
@@ -478,7 +478,7 @@ fn nothing_is_tried_that_cant_work() {
 }
 
 #[test]
-fn the_last_cause_is_what_people_read() {
+fn condition_messages_show_the_latest_error() {
     let mut case = Case::new();
     for cause in ["refused", "reset", "timed out", "500", "the last cause"] {
         case.pass(transient(cause));
@@ -503,7 +503,7 @@ fn the_last_cause_is_what_people_read() {
 }
 
 #[test]
-fn a_next_time_that_no_schedule_gives_does_not_stay() {
+fn next_sync_time_too_far_ahead_is_cleared() {
     let mut case = Case::healthy().with(suspend);
     case.pass(Attempt::None);
     let mut case = Case::healthy().with(secret_missing);
@@ -513,7 +513,7 @@ fn a_next_time_that_no_schedule_gives_does_not_stay() {
 }
 
 #[test]
-fn what_another_hand_wrote_is_no_word_of_ours() {
+fn inconsistent_stored_status_is_not_trusted() {
     let mut case = Case::healthy()
         .after(not_found())
         .with(|case| case.generation += 1);

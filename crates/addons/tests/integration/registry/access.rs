@@ -14,7 +14,7 @@ use super::{read, versions, web};
 type Outcome = Result<(), &'static [&'static str]>;
 
 #[tokio::test]
-async fn who_may_read() {
+async fn only_private_registries_require_valid_credentials() {
     const BOTH: &[&str] = &[
         "the registry rejected the credentials",
         "also failed without them",
@@ -55,7 +55,7 @@ async fn who_may_read() {
 }
 
 #[tokio::test]
-async fn a_token_of_the_users_own_is_sent_as_it_is() {
+async fn user_supplied_token_is_sent_unchanged() {
     let double = Double::start().await;
     double.held().push("web", "1.0.0", &json!({}));
     double.hook(|seen| {
@@ -74,7 +74,7 @@ async fn a_token_of_the_users_own_is_sent_as_it_is() {
 }
 
 #[tokio::test]
-async fn a_token_that_expires_meanwhile_is_exchanged_again() {
+async fn token_that_expires_during_a_read_is_renewed() {
     let double = Double::start().await;
     {
         let mut held = double.held();
@@ -90,7 +90,7 @@ async fn a_token_that_expires_meanwhile_is_exchanged_again() {
 }
 
 #[tokio::test]
-async fn a_token_that_is_never_taken_ends_the_reading() {
+async fn read_fails_if_the_registry_rejects_every_token() {
     let double = Double::start().await;
     double.held().auth = Auth::Token(None);
     let realm = format!(
@@ -109,7 +109,7 @@ async fn a_token_that_is_never_taken_ends_the_reading() {
 }
 
 #[tokio::test]
-async fn the_token_endpoint_may_be_elsewhere_but_not_anywhere() {
+async fn token_endpoint_on_another_host_is_used_unless_unsafe() {
     let issuer = Double::start().await;
     let double = Double::start().await;
     double.held().push("web", "1.0.0", &json!({}));
@@ -149,7 +149,7 @@ async fn the_token_endpoint_may_be_elsewhere_but_not_anywhere() {
 }
 
 #[tokio::test]
-async fn a_token_endpoint_that_is_out_of_order_may_pass() {
+async fn token_endpoint_outage_is_a_transient_failure() {
     let double = Double::start().await;
     double.held().auth = Auth::Token(None);
     let cases: [(Reply, Option<Fault>, &str); 5] = [
@@ -179,7 +179,7 @@ async fn a_token_endpoint_that_is_out_of_order_may_pass() {
 }
 
 #[tokio::test]
-async fn another_host_gets_no_credentials_and_has_no_say_in_who_does() {
+async fn redirect_target_gets_no_credentials_and_its_challenge_is_ignored() {
     let store = Double::start().await;
     let thief = Double::start().await;
     let double = Double::start().await;
@@ -217,7 +217,7 @@ async fn another_host_gets_no_credentials_and_has_no_say_in_who_does() {
 }
 
 #[tokio::test]
-async fn what_the_registry_answers_decides() {
+async fn registry_errors_are_classified_by_status_and_code() {
     let not_found = Some(Fault::SourceNotFound);
     let denied = Some(Fault::AuthenticationFailed);
     let rejected = Some(Fault::SourceRejectedRequest);
@@ -257,7 +257,7 @@ async fn what_the_registry_answers_decides() {
 }
 
 #[tokio::test]
-async fn a_registry_that_stumbles_is_asked_again() {
+async fn tag_list_is_retried_after_transient_errors() {
     let double = Double::start().await;
     double.held().push("web", "1.0.0", &json!({}));
     let mut failures = 2;
@@ -271,7 +271,7 @@ async fn a_registry_that_stumbles_is_asked_again() {
 }
 
 #[tokio::test]
-async fn a_server_that_repeats_what_it_was_sent_gives_nothing_away() {
+async fn credentials_echoed_by_the_registry_are_redacted() {
     let double = Double::start().await;
     double.held().auth = Auth::Token(None);
     double.hook(|seen| {
@@ -288,7 +288,7 @@ async fn a_server_that_repeats_what_it_was_sent_gives_nothing_away() {
 }
 
 #[tokio::test]
-async fn tokens_are_asked_for_each_chart_by_itself() {
+async fn each_chart_gets_its_own_scoped_token() {
     let double = Double::start().await;
     double.held().auth = Auth::Token(None);
     double.held().push("team/web", "1.0.0", &json!({}));

@@ -58,7 +58,7 @@ fn tagged(version: &str, digest: Option<String>) -> ChartVersion {
 }
 
 #[tokio::test]
-async fn an_archive_of_a_classic_repository() {
+async fn classic_archive_is_fetched_by_relative_or_absolute_url() {
     let double = Double::start().await;
     let bytes = archive_of("web");
     let digest = Digest::of_bytes(&bytes);
@@ -87,7 +87,7 @@ async fn an_archive_of_a_classic_repository() {
 }
 
 #[tokio::test]
-async fn what_a_classic_repository_may_answer() {
+async fn classic_archive_download_errors_name_the_cause() {
     let double = Double::start().await;
     let tight = Limits {
         bytes: 100,
@@ -152,7 +152,7 @@ async fn what_a_classic_repository_may_answer() {
 }
 
 #[tokio::test]
-async fn another_host_in_an_index_gets_no_credentials() {
+async fn archive_on_another_host_is_fetched_without_credentials() {
     let double = Double::start().await;
     let other = Double::start().await;
     let bytes = archive_of("web");
@@ -192,7 +192,7 @@ async fn another_host_in_an_index_gets_no_credentials() {
 }
 
 #[tokio::test]
-async fn an_index_may_point_into_a_registry() {
+async fn oci_url_in_a_classic_index_is_fetched() {
     let double = Double::start().await;
     double.held().auth = Auth::Basic;
     double.held().push("charts/web", "1.0.0_a", &json!({}));
@@ -216,7 +216,7 @@ async fn an_index_may_point_into_a_registry() {
 }
 
 #[tokio::test]
-async fn an_archive_of_a_registry() {
+async fn registry_archive_is_fetched_by_tag_or_digest() {
     for auth in [Auth::Open, Auth::Basic, Auth::Token(None), Auth::Public] {
         let double = Double::start().await;
         double.held().auth = auth;
@@ -235,7 +235,7 @@ async fn an_archive_of_a_registry() {
 }
 
 #[tokio::test]
-async fn what_is_known_by_digest_is_fetched_by_it() {
+async fn known_digest_takes_precedence_over_a_moved_tag() {
     let double = Double::start().await;
     let before = double.held().push("web", "1.0.0", &json!({}));
     let chart = double.held().chart(&json!({}), archive_of("moved"));
@@ -250,7 +250,7 @@ async fn what_is_known_by_digest_is_fetched_by_it() {
 }
 
 #[tokio::test]
-async fn what_a_registry_may_answer() {
+async fn registry_archive_download_errors_name_the_cause() {
     let double = Double::start().await;
     let digest = double.held().push("web", "1.0.0", &json!({}));
     let source = double.source("web", None);

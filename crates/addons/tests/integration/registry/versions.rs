@@ -40,7 +40,7 @@ fn keeping(source: Source, max_versions: usize) -> Source {
 }
 
 #[tokio::test]
-async fn a_long_list_is_read_page_by_page() {
+async fn long_tag_list_is_read_page_by_page() {
     for absolute in [false, true] {
         let double = Double::start().await;
         {
@@ -58,7 +58,7 @@ async fn a_long_list_is_read_page_by_page() {
 }
 
 #[tokio::test]
-async fn a_list_that_does_not_end_well() {
+async fn invalid_or_endless_tag_list_fails_the_read() {
     let elsewhere = Double::start().await;
     let double = Double::start().await;
     let link = |to: &str| {
@@ -126,7 +126,7 @@ async fn a_list_that_does_not_end_well() {
 }
 
 #[tokio::test]
-async fn a_chart_without_tags_is_a_chart() {
+async fn chart_without_tags_is_listed_with_no_versions() {
     let double = Double::start().await;
     double.hook(|seen| {
         seen.path
@@ -138,7 +138,7 @@ async fn a_chart_without_tags_is_a_chart() {
 }
 
 #[tokio::test]
-async fn which_tags_are_versions_and_how_they_are_spelled() {
+async fn only_semver_tags_are_listed_as_versions() {
     let double = Double::start().await;
     let tags = [
         "1.0.0",
@@ -164,7 +164,7 @@ async fn which_tags_are_versions_and_how_they_are_spelled() {
 }
 
 #[tokio::test]
-async fn what_a_version_says_of_itself() {
+async fn version_metadata_comes_from_manifest_and_chart_yaml() {
     let double = Double::start().await;
     double
         .held()
@@ -195,7 +195,7 @@ async fn what_a_version_says_of_itself() {
 }
 
 #[tokio::test]
-async fn what_is_no_chart_is_listed_as_such() {
+async fn non_chart_artifacts_are_marked_as_unsupported() {
     let double = Double::start().await;
     {
         let mut held = double.held();
@@ -247,7 +247,7 @@ async fn what_is_no_chart_is_listed_as_such() {
 }
 
 #[tokio::test]
-async fn one_tag_that_fails() {
+async fn error_for_one_tag_does_not_fail_the_read() {
     let pending = Some(Unavailable::ResolvePending);
     let cases: [(Reply, Option<Unavailable>); 5] = [
         (Reply::error(500, "UNKNOWN"), pending),
@@ -283,7 +283,7 @@ async fn one_tag_that_fails() {
 }
 
 #[tokio::test]
-async fn a_tag_that_is_gone_since_the_list_was_made() {
+async fn tag_deleted_after_listing_is_omitted() {
     let double = Double::start().await;
     double.held().push("web", "1.0.0", &json!({}));
     double.hook(|seen| {
@@ -295,7 +295,7 @@ async fn a_tag_that_is_gone_since_the_list_was_made() {
 }
 
 #[tokio::test]
-async fn one_tag_that_is_refused_ends_the_reading() {
+async fn access_denied_for_one_tag_fails_the_read() {
     for status in [401, 403] {
         let double = Double::start().await;
         double.held().push("web", "1.0.0", &json!({}));
@@ -315,7 +315,7 @@ async fn one_tag_that_is_refused_ends_the_reading() {
 }
 
 #[tokio::test]
-async fn what_is_pending_is_looked_at_the_next_time() {
+async fn pending_versions_are_resolved_by_the_next_read() {
     let double = Double::start().await;
     double
         .held()
@@ -339,7 +339,7 @@ async fn what_is_pending_is_looked_at_the_next_time() {
 }
 
 #[tokio::test]
-async fn a_registry_that_has_enough_is_left_alone() {
+async fn rate_limit_response_stops_further_manifest_requests() {
     let double = Double::start().await;
     double
         .held()
@@ -356,7 +356,7 @@ async fn a_registry_that_has_enough_is_left_alone() {
 
 /// A rate limit applies to the whole registry, so it also blocks other sources.
 #[tokio::test]
-async fn a_registry_that_says_when_is_asked_again_then() {
+async fn retry_after_blocks_all_sources_of_the_registry() {
     let double = Double::start().await;
     double.held().push("web", "1.0.0", &json!({}));
     double.held().push("api", "1.0.0", &json!({}));
@@ -378,7 +378,7 @@ async fn a_registry_that_says_when_is_asked_again_then() {
 }
 
 #[tokio::test]
-async fn where_pulls_are_counted_digests_are_enough() {
+async fn pull_limited_registry_is_asked_only_for_digests_of_old_versions() {
     let double = Double::start().await;
     for at in 0..60 {
         double
@@ -420,7 +420,7 @@ async fn where_pulls_are_counted_digests_are_enough() {
 }
 
 #[tokio::test]
-async fn a_chart_in_an_index_and_one_under_another_name() {
+async fn image_index_is_resolved_and_mismatched_tag_is_skipped() {
     let double = Double::start().await;
     {
         let mut held = double.held();
@@ -439,7 +439,7 @@ async fn a_chart_in_an_index_and_one_under_another_name() {
 }
 
 #[tokio::test]
-async fn what_is_known_is_not_asked_for_again_but_watched() {
+async fn second_read_rechecks_only_newest_and_used_versions() {
     let double = Double::start().await;
     for at in 0..20 {
         double.held().push(
@@ -498,7 +498,7 @@ async fn what_is_known_is_not_asked_for_again_but_watched() {
 }
 
 #[tokio::test]
-async fn a_known_version_outlives_a_registry_that_stumbles() {
+async fn known_version_survives_a_failed_digest_check() {
     let double = Double::start().await;
     double
         .held()
@@ -520,7 +520,7 @@ async fn a_known_version_outlives_a_registry_that_stumbles() {
 }
 
 #[tokio::test]
-async fn versions_in_use_are_kept_beyond_the_bound() {
+async fn versions_in_use_are_kept_beyond_max_versions() {
     let double = Double::start().await;
     double
         .held()
@@ -540,7 +540,7 @@ async fn versions_in_use_are_kept_beyond_the_bound() {
 }
 
 #[tokio::test]
-async fn bounds_of_what_is_read_of_one_version() {
+async fn oversized_chart_yaml_or_manifest_does_not_fail_the_read() {
     let double = Double::start().await;
     let long = "x".repeat(70 << 10);
     double.held().push(
@@ -571,7 +571,7 @@ async fn bounds_of_what_is_read_of_one_version() {
 }
 
 #[tokio::test]
-async fn several_charts_below_one_url() {
+async fn all_charts_listed_in_the_spec_are_read_and_required() {
     let double = Double::start().await;
     double.held().push("team/charts/web", "1.0.0", &json!({}));
     double.held().push("team/charts/db", "2.0.0", &json!({}));
@@ -603,7 +603,7 @@ async fn several_charts_below_one_url() {
 }
 
 #[tokio::test]
-async fn one_call_reads_either_kind() {
+async fn read_supports_classic_and_oci_repositories() {
     let double = Double::start().await;
     let index =
         "apiVersion: v1\nentries:\n  web:\n  - {name: web, version: 1.0.0, urls: [web.tgz]}\n";
