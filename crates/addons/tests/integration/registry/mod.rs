@@ -3,12 +3,17 @@
 mod access;
 mod archive;
 mod double;
+mod rate_limits;
+mod rereads;
+mod sources;
+mod tags;
 mod versions;
 
 use windlass_addons::catalogue::{Chart, InUse};
 use windlass_addons::failure::Failure;
-use windlass_addons::oci::{self, KnownTags, Limits, Reading};
+use windlass_addons::oci::{self, Known, KnownTags, Limits, Reading};
 use windlass_addons::source::Source;
+use windlass_api::addon::chart::Unavailable;
 
 use self::double::{PASSWORD, limits};
 
@@ -41,4 +46,24 @@ fn web(reading: &Reading) -> &Chart {
 fn versions(reading: &Reading) -> Vec<&str> {
     let versions = web(reading).versions.iter();
     versions.map(|version| version.version.as_str()).collect()
+}
+
+fn unavailable(reading: &Reading) -> Vec<(&str, Option<Unavailable>)> {
+    let versions = web(reading).versions.iter();
+    versions
+        .map(|version| (version.version.as_str(), version.unavailable))
+        .collect()
+}
+
+fn known(reading: &Reading) -> KnownTags {
+    let charts = reading.catalogue.charts.iter();
+    charts
+        .map(|(name, chart)| {
+            let known = Known {
+                description: chart.description.clone(),
+                versions: chart.versions.clone(),
+            };
+            (name.clone(), known)
+        })
+        .collect()
 }
