@@ -52,7 +52,6 @@ pub struct Archive {
     pub version: String,
 }
 
-/// The location of an archive.
 #[derive(Debug, PartialEq, Eq)]
 enum Place {
     Url(Url),
@@ -197,7 +196,6 @@ fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, 
     }
 }
 
-/// Resolves and checks the first URL of an index entry.
 fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Failure> {
     let urls = version.urls.as_deref().unwrap_or_default();
     let Some(text) = urls.first() else {

@@ -32,7 +32,6 @@ pub struct Skipped {
 }
 
 impl Skipped {
-    /// Maximum length of `first`.
     const NAMED: usize = 20;
 
     /// Records a skipped entry.

@@ -141,7 +141,6 @@ pub struct Found {
     pub pending: Pending,
 }
 
-/// Maximum number of skipped entries that a status lists.
 const NAMED: usize = 5;
 
 /// The result of [`evaluate`].
@@ -248,7 +247,6 @@ fn failures(inputs: &Inputs<'_>) -> i32 {
     }
 }
 
-/// Records the attempt's times, digests and counts in the status.
 fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatus) {
     let now = list::time(inputs.now);
     if inputs.attempt == Attempt::None {

@@ -122,7 +122,6 @@ pub fn index_url(base: &Url) -> Url {
     url
 }
 
-/// The inputs of the parser thread.
 #[derive(Clone)]
 struct Job {
     in_use: Arc<InUse>,
@@ -131,7 +130,6 @@ struct Job {
     limits: Limits,
 }
 
-/// The output of the parser thread.
 struct Parsed {
     catalogue: Catalogue,
     digest: Digest,

@@ -249,7 +249,6 @@ impl Http {
     }
 }
 
-/// Whether credentials were sent with a request.
 #[derive(Clone, Copy, Debug)]
 enum Access {
     Anonymous,

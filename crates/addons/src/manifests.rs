@@ -35,7 +35,6 @@ use windlass_render::{ObjectId, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 
-/// The annotation that marks an object as a Helm hook.
 const HOOK: &str = "helm.sh/hook";
 /// Hook events that only `helm test` runs.
 const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
@@ -203,7 +202,6 @@ impl Content {
     }
 }
 
-/// Returns the scopes of the kinds that the render's own CRDs define.
 fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
     let kinds = documents.iter().filter_map(|document| {
         let text = |map: &Map<String, Value>, key: &str| {

@@ -185,7 +185,6 @@ pub async fn read(
     Ok(reading)
 }
 
-/// The state that all charts of one read share.
 struct Pass<'a> {
     http: &'a Http,
     limits: &'a Limits,

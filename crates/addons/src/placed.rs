@@ -33,7 +33,6 @@ pub use self::clock::{Terms, again};
 
 /// Condition type: the chart is rendered and passed to the placement.
 pub const RENDERED: &str = "Rendered";
-/// The delay before the first retry.
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
 /// The maximum retry delay. It is short because no event reports that the cause of a failure is fixed.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
@@ -199,7 +198,6 @@ struct Assessment {
     beside: Beside,
 }
 
-/// Computes the Rendered and Ready conditions.
 fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
     let assess = |is, why: &Why, beside| Assessment {
         is,

@@ -29,7 +29,6 @@ use self::scratch::Scratch;
 use crate::manifests::{self, Content, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
-/// Maximum number of concurrent Helm processes.
 const AT_ONCE: usize = 2;
 /// Increment this when the processing of Helm's output changes. That makes the hub render all Addons again.
 const MEANING: u32 = 1;
@@ -176,7 +175,6 @@ struct Known {
     answer: Answer,
 }
 
-/// The result of `helm version`.
 #[derive(Clone, Debug)]
 enum Answer {
     Version(String),
@@ -195,7 +193,6 @@ impl Known {
     }
 }
 
-/// A usable Helm binary.
 struct Helm {
     path: PathBuf,
     version: String,
@@ -413,7 +410,6 @@ fn arguments(
     Ok(arguments)
 }
 
-/// Sorts the names and removes duplicates.
 fn sorted(names: &[String]) -> Vec<&str> {
     let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
     names.into_iter().collect()

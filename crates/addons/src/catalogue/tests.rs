@@ -1,5 +1,3 @@
-//! Tests which versions a catalogue keeps, and the AddonChart specs built from it.
-
 use super::*;
 use windlass_api::Time;
 

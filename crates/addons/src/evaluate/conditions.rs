@@ -17,7 +17,6 @@ const SYNC_FAILED: &str = "SyncFailed";
 const CATALOGUE_FAILED: &str = "CatalogUpdateFailed";
 const NOT_READ: &str = "The repository is not read while spec.suspend is true.";
 
-/// The reason and message of a condition.
 #[derive(Clone, Debug)]
 struct Why {
     reason: String,

@@ -18,7 +18,6 @@ pub(super) enum Chunk {
     End,
 }
 
-/// A blocking reader over a channel of chunks.
 pub(super) struct Body {
     chunks: Receiver<Chunk>,
     chunk: Vec<u8>,
@@ -111,12 +110,10 @@ impl Decoded {
         })
     }
 
-    /// Whether the document exceeds the size limit.
     pub(super) fn is_over(&self) -> bool {
         self.bytes > self.limit
     }
 
-    /// Returns the digest and size of the bytes read.
     pub(super) fn finish(self) -> (Digest, u64) {
         (Digest::of_hash(self.hasher.finalize().into()), self.bytes)
     }

@@ -179,7 +179,6 @@ impl<R> Watched<R> {
 }
 
 impl<R: Read> Watched<R> {
-    /// Returns the next byte, or `None` at the end.
     fn byte(&mut self) -> Option<io::Result<u8>> {
         let mut byte = [0];
         match self.read(&mut byte) {
@@ -221,7 +220,6 @@ fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     }
 }
 
-/// Feeds one JSON value to an index.
 struct Feeder<'f, 'i> {
     index: &'f mut Index<'i>,
     stretch: &'f Cell<usize>,

@@ -33,7 +33,6 @@ pub(super) enum Piece<'a> {
     Unknown,
 }
 
-/// The reason why an index was rejected.
 #[derive(Debug)]
 pub(super) enum IndexError {
     NoIndex(String),
@@ -81,7 +80,6 @@ enum Field {
     Other,
 }
 
-/// A partially parsed entry.
 #[derive(Default)]
 struct Draft {
     entry: Entry,
@@ -99,7 +97,6 @@ pub(super) struct Kept<'a> {
     pub(super) in_use: &'a InUse,
 }
 
-/// Builds a catalogue from parser events.
 pub(super) struct Index<'a> {
     kept: Kept<'a>,
     /// The charts before the current one. A finished chart needs half as much memory as one in the collector.
@@ -375,7 +372,6 @@ impl Field {
         )
     }
 
-    /// Describes the field for an error message.
     fn what(self) -> &'static str {
         match self {
             Self::Version => "a version's number",

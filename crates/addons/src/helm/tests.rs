@@ -1,5 +1,3 @@
-//! Tests the parsing of index documents.
-
 use windlass_api::addon::ChartVersion;
 
 use super::feed::feed;

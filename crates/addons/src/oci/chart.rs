@@ -18,19 +18,14 @@ use crate::catalogue::{Entry, Skipped};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer};
 
-/// The result of reading one chart.
 #[derive(Default)]
 pub struct Found {
     pub entries: Vec<Entry>,
-    /// Tags that are not versions.
     pub skipped: Skipped,
-    /// The number of versions whose details were not fetched.
     pub pending: usize,
-    /// The last error for a pending version.
     pub cause: Option<Failure>,
 }
 
-/// The result of inspecting one tag.
 enum Seen {
     /// The tag was deleted after the tags were listed.
     Gone,
@@ -41,7 +36,6 @@ enum Seen {
     Pending(Option<Failure>),
 }
 
-/// The artifact that a tag points to.
 enum Content {
     Chart(Manifest),
     Other,
@@ -335,14 +329,12 @@ impl Found {
     }
 }
 
-/// Creates an entry that is marked as pending.
 fn pending(tag: Tag) -> Entry {
     let mut entry = bare(tag);
     entry.version.unavailable = Some(Unavailable::ResolvePending);
     entry
 }
 
-/// Creates an entry that has only a version.
 fn bare(tag: Tag) -> Entry {
     Entry {
         version: ChartVersion {

@@ -37,7 +37,6 @@ pub struct Registry<'a> {
     permits: Semaphore,
 }
 
-/// Whether requests use the configured credentials or are anonymous.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Identity {
     Given,
@@ -171,11 +170,9 @@ fn secrets_of(credentials: Option<&Credentials>) -> Secrets {
     secrets
 }
 
-/// The reason why a token request failed.
 enum Denied {
     /// The token endpoint denied access.
     Refused(String),
-    /// Any other error.
     Failed(Failure),
 }
 

@@ -43,7 +43,6 @@ fn written(addon: &str, objects: Vec<Value>) -> Vec<Value> {
         .collect()
 }
 
-/// Maps each object to the name of its envelope.
 fn places(envelopes: &[Envelope]) -> BTreeMap<(Option<String>, String), String> {
     let all = envelopes.iter().flat_map(|envelope| {
         let keys = envelope.data.keys();

@@ -30,14 +30,11 @@ pub(super) struct Ended {
     pub(super) stderr: String,
 }
 
-/// The reason why a child didn't run to completion.
 #[derive(Debug)]
 pub(super) enum Stopped {
     /// Starting it, setting its limits or reading its output failed.
     Failed(io::Error),
-    /// It exceeded the time limit.
     Time,
-    /// It exceeded the output limit.
     Output,
 }
 

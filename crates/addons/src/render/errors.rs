@@ -7,7 +7,6 @@ use crate::render_error::{RenderError, RenderFault};
 
 /// The exit code of a Go program after a panic or a fatal runtime error.
 const GO_GAVE_UP: i32 = 2;
-/// Messages that Go prints when it runs out of memory.
 const NO_MEMORY: [&str; 4] = [
     "out of memory",
     "cannot allocate memory",

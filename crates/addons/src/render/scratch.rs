@@ -60,7 +60,6 @@ impl Scratch {
         &self.0
     }
 
-    /// Creates a file in the directory, and returns its path.
     pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<PathBuf> {
         let path = self.0.join(name);
         let mut options = fs::OpenOptions::new();

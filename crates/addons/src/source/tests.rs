@@ -1,5 +1,3 @@
-//! Tests the validation of repository specs and Secrets.
-
 use super::*;
 
 const CA: &str = include_str!("../../tests/pki/ca.crt");

@@ -39,14 +39,12 @@ pub fn helm() -> PathBuf {
     HELM.get_or_init(find).clone()
 }
 
-/// Packages the sample chart.
 pub fn archive() -> Vec<u8> {
     static ARCHIVE: OnceLock<Vec<u8>> = OnceLock::new();
     let charts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/charts");
     ARCHIVE.get_or_init(|| packed(&charts, "sample")).clone()
 }
 
-/// Packages a chart with the given file names and contents.
 pub fn archive_of(files: &[(&str, &str)]) -> Vec<u8> {
     let dir = Dir::new();
     for (name, text) in files {
@@ -92,7 +90,6 @@ impl Drop for Dir {
     }
 }
 
-/// A renderer with its own temporary directory.
 pub struct Bed {
     dir: Dir,
     pub renderer: Renderer,
@@ -137,7 +134,6 @@ impl Bed {
         self.dir.0.join("helm")
     }
 
-    /// Returns the parent of the renderer's private directories.
     pub fn scratch(&self) -> PathBuf {
         self.dir.0.join("scratch")
     }
@@ -150,7 +146,6 @@ impl Bed {
         self.renderer.render(request, archive, &|_, _| None).await
     }
 
-    /// Asserts that the renderer has left no files behind.
     pub fn assert_empty(&self) {
         let left: Vec<_> = fs::read_dir(self.scratch())
             .unwrap()

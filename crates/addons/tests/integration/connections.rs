@@ -177,7 +177,6 @@ async fn client_certificate_is_sent_only_to_the_repository_origin() {
     );
 }
 
-/// Formats a value with both forms of `Debug`.
 fn texts(value: &(impl std::fmt::Debug + ?Sized)) -> String {
     format!("{value:?} {value:#?}")
 }

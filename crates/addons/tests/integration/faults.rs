@@ -23,7 +23,6 @@ async fn reading(source: &Source) -> Result<Reading, Failure> {
     read(source, &InUse::new(), None, &LIMITS).await
 }
 
-/// Returns the versions of the chart `app`.
 fn versions(reading: &Reading) -> Vec<&str> {
     let Reading::Read { catalogue, .. } = reading else {
         return Vec::new();

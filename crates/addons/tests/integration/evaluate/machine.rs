@@ -35,7 +35,6 @@ static FAULT: LazyLock<(Fault, String)> = LazyLock::new(|| {
     (failure.fault().unwrap(), failure.to_string())
 });
 
-/// The URL in the spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Url {
     One,
@@ -43,7 +42,6 @@ pub enum Url {
     Bad,
 }
 
-/// The content of the Secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Secret {
     One,
@@ -51,7 +49,6 @@ pub enum Secret {
     Missing,
 }
 
-/// The state of an internal repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Inner {
     None,
@@ -72,13 +69,11 @@ pub enum Remote {
     Terminal,
 }
 
-/// An event in the model.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Step {
     Url(Url),
     Secret(Secret),
     Inner(Inner),
-    /// Suspends or resumes the repository.
     Suspend(bool),
     /// Changes the interval. This represents any spec change that keeps the location and credentials.
     Interval(SignedDuration),
@@ -416,7 +411,6 @@ fn attempt_of(remote: Remote) -> Attempt {
     }
 }
 
-/// One value for each possible result of an attempt.
 pub const REMOTES: [Remote; 6] = [
     Remote::Ok,
     Remote::Unchanged,

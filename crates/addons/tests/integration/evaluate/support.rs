@@ -26,12 +26,10 @@ pub fn minutes(minutes: i64) -> SignedDuration {
     SignedDuration::from_mins(minutes)
 }
 
-/// Returns the source digest for a URL and password.
 pub fn digest_of(url: &str, password: &str) -> Digest {
     source(url, password).unwrap().digest
 }
 
-/// Builds a source from a URL and a Secret with this password.
 pub fn source(url: &str, password: &str) -> Result<Source, Failure> {
     let spec = RepositorySpec {
         url: url.to_owned(),
@@ -161,7 +159,6 @@ impl Case {
         decision
     }
 
-    /// Returns the kstatus verdict for the current status.
     pub fn kstatus(&self) -> Status {
         kstatus::compute(&self.object(), self.now).status
     }
@@ -192,7 +189,6 @@ pub fn is_true(status: &RepositoryStatus, type_: &str) -> bool {
     conditions::is_true(status.conditions.as_deref().unwrap_or_default(), type_)
 }
 
-/// Whether both Ready and Synced are True.
 pub fn is_healthy(status: &RepositoryStatus) -> bool {
     is_true(status, READY) && is_true(status, SYNCED)
 }

@@ -15,16 +15,12 @@ use windlass_addons::{archive, oci};
 use windlass_api::addon::RepositorySpec;
 use windlass_status::Digest;
 
-/// Media type of a chart's Chart.yaml.
 pub const CONFIG: &str = "application/vnd.cncf.helm.config.v1+json";
-/// Media type of a chart's archive.
 pub const CONTENT: &str = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-/// The user name that the fake registry accepts.
 pub const USER: &str = "ada";
 pub const PASSWORD: &str = "correct-horse-battery";
 
-/// The authentication that the registry requires.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Auth {
     #[default]
@@ -36,7 +32,6 @@ pub enum Auth {
     Public,
 }
 
-/// A recorded request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Seen {
     pub method: String,
@@ -45,7 +40,6 @@ pub struct Seen {
     pub authorization: Option<String>,
 }
 
-/// An HTTP response.
 #[derive(Clone, Debug, Default)]
 pub struct Reply {
     pub status: u16,
@@ -68,7 +62,6 @@ impl Reply {
         Self::of(status, body.to_string())
     }
 
-    /// Adds a header.
     pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push((name.to_owned(), value.into()));
         self
@@ -103,7 +96,6 @@ pub struct Held {
     issued: usize,
 }
 
-/// A handle to the running fake server.
 #[derive(Clone)]
 pub struct Double {
     pub host: String,
@@ -131,7 +123,6 @@ impl Double {
         Self { host, held }
     }
 
-    /// Locks the server's state.
     pub fn held(&self) -> MutexGuard<'_, Held> {
         self.held.lock().unwrap()
     }
@@ -152,12 +143,10 @@ impl Double {
             .count()
     }
 
-    /// Sets the hook that overrides responses.
     pub fn hook(&self, hook: impl FnMut(&Seen) -> Option<Reply> + Send + 'static) {
         self.held().hook = Some(Box::new(hook));
     }
 
-    /// Builds an OCI source for a path on this server.
     pub fn source(&self, path: &str, secret: Option<&SecretData>) -> Source {
         self.source_of(
             &RepositorySpec {
@@ -201,18 +190,15 @@ pub fn archive_limits() -> archive::Limits {
     }
 }
 
-/// Builds the data of a basic-auth Secret.
 pub fn secret(username: &str, password: &str) -> SecretData {
     let pair = |key: &str, value: &str| (key.to_owned(), value.as_bytes().to_vec());
     BTreeMap::from([pair("username", username), pair("password", password)])
 }
 
-/// Returns credentials that the server accepts.
 pub fn right() -> SecretData {
     secret(USER, PASSWORD)
 }
 
-/// Returns credentials that the server rejects.
 pub fn wrong() -> SecretData {
     secret(USER, "wrong-horse-battery")
 }
@@ -223,7 +209,6 @@ pub fn archive_of(text: &str) -> Vec<u8> {
 }
 
 impl Held {
-    /// Stores a blob, and returns its digest.
     pub fn blob(&mut self, bytes: Vec<u8>) -> String {
         let digest = format!("sha256:{}", Digest::of_bytes(&bytes));
         self.blobs.insert(digest.clone(), bytes);

@@ -38,10 +38,8 @@ pub const CLIENT: (&str, &str) = (
     include_str!("../../pki/client.key"),
 );
 
-/// A small, valid index.
 pub const INDEX: &str = "apiVersion: v1\nentries:\n  app:\n  - name: app\n    version: 1.2.3\n    urls: [app-1.2.3.tgz]\n";
 
-/// A recorded request.
 #[derive(Clone, Debug)]
 pub struct Seen {
     pub path: String,
@@ -115,7 +113,6 @@ impl Server {
         Self { url, seen, task }
     }
 
-    /// Returns the requests received so far.
     pub fn seen(&self) -> Vec<Seen> {
         self.seen.lock().clone()
     }
@@ -170,7 +167,6 @@ pub fn answer(status: u16, headers: &[(&str, &str)], body: impl Into<Body>) -> R
     response.body(body.into()).unwrap()
 }
 
-/// Responds with [`INDEX`].
 pub fn index() -> Response {
     answer(200, &[], INDEX)
 }
