@@ -11,10 +11,10 @@ use crate::server::{Server, slow, source};
 
 /// The test counts all tasks of the process, so it runs again in a child that runs nothing else.
 #[tokio::test]
-async fn a_reading_that_nobody_waits_for_leaves_nothing_behind() {
+async fn dropping_a_read_stops_its_parser() {
     const CHILD: &str = "WINDLASS_TEST_COUNTS_TASKS";
     if std::env::var_os(CHILD).is_none() {
-        let name = "cancel::a_reading_that_nobody_waits_for_leaves_nothing_behind";
+        let name = "cancel::dropping_a_read_stops_its_parser";
         let mut child = Command::new(std::env::current_exe().unwrap());
         child.args(["--exact", name]).env(CHILD, "1");
         let output = child.output().unwrap();

@@ -110,7 +110,7 @@ fn stalled_rows() -> Vec<Row> {
         ("S1 R3 C1 Y0", "a scheme that is not known", healthy().with(bad_scheme), none(),
          "Ready=False/UnsupportedRepositoryType Synced=True/Success Stalled=UnsupportedRepositoryType",
          "n=0 next=now look=event", Failed),
-        ("S1 R3 C1 Y0", "a bad url outranks a stalled internal repository",
+        ("S1 R3 C1 Y0", "a bad url, and the internal repository is ready",
          internal(healthy().with(bad_url), true).with(|case| case.internal = Internal::Ready), none(),
          "Ready=False/InvalidRepositoryURL Synced=True/Success Stalled=InvalidRepositoryURL",
          "n=0 next=now look=event", Failed),
