@@ -58,7 +58,7 @@ rbac:
   # Let the hub write the status of any object on the hub (docs/report-back.md).
   reportBack: false
 
-# Admission policies that protect the fleet (docs/deploy.md#guard-rails).
+# Admission policies that protect the fleet (docs/security.md#guard-rails).
 guardRails:
   enabled: true
   # Use [Warn, Audit] to try them out.

@@ -43,7 +43,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not set status.approvedBy: an approval can name only the approver ' +
-        '(docs/deploy.md, who approved)'
+        '(docs/security.md, who approved)'
     # Without this rule, a user could approve without leaving a name.
     - expression: variables.approved || variables.acceptedBefore || !variables.accepted
       reason: Forbidden
@@ -53,7 +53,7 @@ spec:
     # Without this rule, another user could approve the request again.
     - expression: variables.accepted || !variables.acceptedBefore
       reason: Forbidden
-      message: an approval that has been accepted can't be withdrawn (docs/deploy.md, who approved)
+      message: an approval that has been accepted can't be withdrawn (docs/security.md, who approved)
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

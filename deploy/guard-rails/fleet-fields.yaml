@@ -39,7 +39,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not remove the finalizers kubernetes-fleet.io/* of ' +
-        request.resource.resource + ': only the hub does (docs/deploy.md, guard rails)'
+        request.resource.resource + ': only the hub does (docs/security.md, guard rails)'
     - expression: >-
         !variables.isBinding || (
         object.spec.targetCluster == oldObject.spec.targetCluster &&
@@ -51,7 +51,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may change only the resource snapshot, overrides and state of a binding: ' +
-        'the rest belongs to the hub (docs/deploy.md, guard rails)'
+        'the rest belongs to the hub (docs/security.md, guard rails)'
     - expression: >-
         !variables.isCluster || ['delivery', 'purge', 'force-leave', 'migrate-to'].map(name, 'windlass.dev/' + name).all(key,
         variables.annotations[?key] == variables.annotationsBefore[?key])
@@ -59,13 +59,13 @@ spec:
       messageExpression: >-
         request.userInfo.username + ' may not set the annotations windlass.dev/delivery, windlass.dev/purge, ' +
         'windlass.dev/force-leave and windlass.dev/migrate-to of a ' +
-        'MemberCluster: join, leave and migrate do (docs/deploy.md, guard rails)'
+        'MemberCluster: join, leave and migrate do (docs/security.md, guard rails)'
     - expression: >-
         !variables.isCluster || request.operation == 'CREATE' || object.spec.identity == oldObject.spec.identity
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not change the identity of a MemberCluster (spec.identity): join sets it ' +
-        '(docs/deploy.md, guard rails)'
+        '(docs/security.md, guard rails)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -26,14 +26,14 @@ spec:
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not ' + request.operation +
-        ' namespaces fleet-*: they belong to the fleet (docs/deploy.md, guard rails)'
+        ' namespaces fleet-*: they belong to the fleet (docs/security.md, guard rails)'
     # You can still update and empty a namespace that had the label before you installed the guard rails.
     - expression: >-
         variables.isOfTheFleet || (request.operation == 'UPDATE' &&
         object.metadata.?labels[?'windlass.dev/allow-workloads'] == oldObject.metadata.?labels[?'windlass.dev/allow-workloads'])
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not set the label windlass.dev/allow-workloads (docs/deploy.md, guard rails)'
+        request.userInfo.username + ' may not set the label windlass.dev/allow-workloads (docs/security.md, guard rails)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -33,14 +33,14 @@ spec:
       : variables.by == variables.byBefore || (variables.by == '''' && !variables.approved
       && !variables.acceptedBefore)'
     messageExpression: 'request.userInfo.username + '' may not set status.approvedBy:
-      an approval can name only the approver '' + ''(docs/deploy.md, who approved)'''
+      an approval can name only the approver '' + ''(docs/security.md, who approved)'''
     reason: Forbidden
   - expression: variables.approved || variables.acceptedBefore || !variables.accepted
     messageExpression: 'request.userInfo.username + '' may not set ApprovalAccepted
       on a request that nobody has approved: '' + ''set the condition Approved (docs/roll-out-in-stages.md)'''
     reason: Forbidden
   - expression: variables.accepted || !variables.acceptedBefore
-    message: an approval that has been accepted can't be withdrawn (docs/deploy.md,
+    message: an approval that has been accepted can't be withdrawn (docs/security.md,
       who approved)
     reason: Forbidden
   variables:
@@ -104,7 +104,7 @@ spec:
   validations:
   - expression: "false"
     messageExpression: request.userInfo.username + ' may not ' + request.operation
-      + ' the CRDs of the fleet (docs/deploy.md, guard rails)'
+      + ' the CRDs of the fleet (docs/security.md, guard rails)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -187,7 +187,7 @@ spec:
       !f.startsWith('kubernetes-fleet.io/') || f in object.metadata.?finalizers.orValue([]))
     messageExpression: 'request.userInfo.username + '' may not remove the finalizers
       kubernetes-fleet.io/* of '' + request.resource.resource + '': only the hub does
-      (docs/deploy.md, guard rails)'''
+      (docs/security.md, guard rails)'''
     reason: Forbidden
   - expression: '!variables.isBinding || ( object.spec.targetCluster == oldObject.spec.targetCluster
       && object.spec.schedulingPolicySnapshotName == oldObject.spec.schedulingPolicySnapshotName
@@ -196,7 +196,7 @@ spec:
       && variables.labels[?''kubernetes-fleet.io/parent-CRP''] == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
     messageExpression: 'request.userInfo.username + '' may change only the resource
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
-      (docs/deploy.md, guard rails)'''
+      (docs/security.md, guard rails)'''
     reason: Forbidden
   - expression: '!variables.isCluster || [''delivery'', ''purge'', ''force-leave'',
       ''migrate-to''].map(name, ''windlass.dev/'' + name).all(key, variables.annotations[?key]
@@ -204,12 +204,12 @@ spec:
     messageExpression: 'request.userInfo.username + '' may not set the annotations
       windlass.dev/delivery, windlass.dev/purge, '' + ''windlass.dev/force-leave and
       windlass.dev/migrate-to of a '' + ''MemberCluster: join, leave and migrate do
-      (docs/deploy.md, guard rails)'''
+      (docs/security.md, guard rails)'''
     reason: Forbidden
   - expression: '!variables.isCluster || request.operation == ''CREATE'' || object.spec.identity
       == oldObject.spec.identity'
     messageExpression: 'request.userInfo.username + '' may not change the identity
-      of a MemberCluster (spec.identity): join sets it '' + ''(docs/deploy.md, guard
+      of a MemberCluster (spec.identity): join sets it '' + ''(docs/security.md, guard
       rails)'''
     reason: Forbidden
   variables:
@@ -325,7 +325,7 @@ spec:
   - expression: "false"
     messageExpression: 'request.userInfo.username + '' may not '' + request.operation
       + '' '' + request.resource.resource + (has(request.subResource) && request.subResource
-      != '''' ? ''/'' + request.subResource : '''') + '': only the hub does (docs/deploy.md,
+      != '''' ? ''/'' + request.subResource : '''') + '': only the hub does (docs/security.md,
       guard rails)'''
     reason: Forbidden
 ---
@@ -367,7 +367,7 @@ spec:
   - expression: variables.place.startsWith('fleet-member-') || variables.isForAnAddon
     messageExpression: '''the hub may not '' + request.operation + '' '' + request.resource.resource
       + '' of '' + variables.place + '': it manages only member namespaces, fleet-member-*
-      (docs/deploy.md, guard rails)'''
+      (docs/security.md, guard rails)'''
     reason: Forbidden
   variables:
   - expression: 'request.resource.resource == ''namespaces'' ? (request.operation
@@ -493,7 +493,7 @@ spec:
   - expression: "false"
     messageExpression: 'request.userInfo.username + '' may not '' + request.operation
       + '' '' + request.resource.resource + '' in namespace '' + request.namespace
-      + '': it belongs to the fleet (docs/deploy.md, guard rails)'''
+      + '': it belongs to the fleet (docs/security.md, guard rails)'''
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -538,12 +538,12 @@ spec:
   validations:
   - expression: '!variables.isOfTheFleet'
     messageExpression: 'request.userInfo.username + '' may not '' + request.operation
-      + '' namespaces fleet-*: they belong to the fleet (docs/deploy.md, guard rails)'''
+      + '' namespaces fleet-*: they belong to the fleet (docs/security.md, guard rails)'''
     reason: Forbidden
   - expression: variables.isOfTheFleet || (request.operation == 'UPDATE' && object.metadata.?labels[?'windlass.dev/allow-workloads']
       == oldObject.metadata.?labels[?'windlass.dev/allow-workloads'])
     messageExpression: request.userInfo.username + ' may not set the label windlass.dev/allow-workloads
-      (docs/deploy.md, guard rails)'
+      (docs/security.md, guard rails)'
     reason: Forbidden
   variables:
   - expression: '(request.operation == ''DELETE'' ? oldObject : object).metadata.name.startsWith(''fleet-'')'
@@ -597,7 +597,7 @@ spec:
       timestamp(params.metadata.creationTimestamp)
     messageExpression: 'request.resource.resource + '' are not run on the hub: place
       a Deployment, or label namespace '' + request.namespace + '' windlass.dev/allow-workloads=true
-      (docs/deploy.md, guard rails)'''
+      (docs/security.md, guard rails)'''
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
