@@ -33,7 +33,8 @@ spec:
         object.metadata.?labels[?'windlass.dev/allow-workloads'] == oldObject.metadata.?labels[?'windlass.dev/allow-workloads'])
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not set the label windlass.dev/allow-workloads (docs/security.md, guard rails)'
+        request.userInfo.username +
+        ' may not set the label windlass.dev/allow-workloads (docs/security.md, guard rails)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
