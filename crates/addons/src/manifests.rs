@@ -8,7 +8,7 @@
 //! | a CRD in `crds/` | placed like any other object. `crd-install` hooks of Helm 2 charts are not, because Helm doesn't print them |
 //! | a test hook | skipped silently |
 //! | any other hook | skipped and reported. A hook is a step of one install or upgrade, with its own order, waits and deletion. A placement has no such steps, and the chart doesn't intend a permanent Job |
-//! | `helm.sh/resource-policy: keep` | no effect. The placement's delete strategy decides what is kept, and so does `windlass.dev/allow-cascade` for Namespaces and CRDs |
+//! | `helm.sh/resource-policy: keep` | placed with the annotation, which keeps the object on clusters (`windlass_render::deletion`) |
 //! | the release's own Namespace | returned separately. The caller places that namespace anyway, and may need its labels (for example, for pod security) |
 //! | any other Namespace | placed |
 //! | an object without a name, or with only generateName | an error, because a placement identifies objects by name |
