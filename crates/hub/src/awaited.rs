@@ -10,7 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
 use windlass_api::scoped::Binding;
 
-/// By binding: its UID and its status. Clones share everything.
+/// The UID and the unwritten status of each binding. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct Awaited(Arc<DashMap<ObjectKey, (Option<String>, BindingStatus)>>);
 
@@ -21,7 +21,7 @@ impl Awaited {
         self.0.insert(ObjectKey::of(binding), new.clone()) != Some(new)
     }
 
-    /// The stored status counts again. Returns whether it did not before.
+    /// Drops the unwritten status, so that the stored one applies again. Returns whether there was one.
     pub(crate) fn forget(&self, binding: &ObjectKey) -> bool {
         self.0.remove(binding).is_some()
     }

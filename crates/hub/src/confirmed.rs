@@ -14,7 +14,7 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 
-/// See the module. Clones share everything.
+/// Tracks which binding statuses are confirmed, and which placements wait for that. Clones share their state.
 #[derive(Clone, Default)]
 pub struct Confirmed {
     /// A hash of the last confirmed status of each binding.
@@ -24,8 +24,7 @@ pub struct Confirmed {
 }
 
 impl Confirmed {
-    /// The cluster of a binding has answered, and the binding's status matches it. Returns the placement if it waits
-    /// for that.
+    /// Records that a binding's status matches its cluster. Returns the placement if it is waiting for this.
     #[must_use]
     pub fn note(&self, binding: &Binding) -> Option<ObjectKey> {
         let hash = hash(binding.status.as_ref());
@@ -42,7 +41,7 @@ impl Confirmed {
     /// Clusters of a placement that have not answered yet. Their answers wake the placement until
     /// [`Self::stop_waiting`]. A binding without a snapshot needs nothing from its cluster.
     pub fn missing(&self, placement: &ObjectKey, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
-        // This comes first, so that no answer is missed.
+        // Register first, so that no answer is missed.
         self.waiting.insert(placement.clone());
         let missing: BTreeSet<String> = bindings
             .iter()
@@ -62,7 +61,7 @@ impl Confirmed {
         self.waiting.contains(placement)
     }
 
-    /// Answers no longer change anything for a placement.
+    /// Stops waking a placement when its clusters answer.
     pub fn stop_waiting(&self, placement: &ObjectKey) {
         self.waiting.remove(placement);
     }
@@ -73,7 +72,7 @@ impl Confirmed {
     }
 }
 
-/// Covers what a status reports about the cluster, not its wording.
+/// Hashes what a status reports about the cluster, but not its wording.
 fn hash(status: Option<&BindingStatus>) -> u64 {
     let Some(status) = status else { return 0 };
     let mut hasher = DefaultHasher::new();
@@ -101,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_counts_once_the_cluster_has_answered() {
+    fn status_is_confirmed_once_the_cluster_answers() {
         let (confirmed, web) = (Confirmed::default(), ObjectKey::cluster("web"));
         let (a, b) = (binding("a", "new"), binding("b", "new"));
         let all = [Arc::clone(&a), Arc::clone(&b)];
@@ -112,7 +111,7 @@ mod tests {
         assert_eq!(confirmed.note(&b), Some(web.clone()));
         assert_eq!(confirmed.note(&b), None, "nothing new");
         assert!(missing().is_empty());
-        // After a restore of the hub, the status is an old one.
+        // After the hub is restored from a backup, the stored status is outdated.
         let restored = [a, binding("b", "old")];
         assert_eq!(Vec::from_iter(confirmed.missing(&web, &restored)), ["b"]);
     }

@@ -55,7 +55,7 @@ enum Reuse {
 }
 
 impl Contents {
-    /// Without any content so far.
+    /// Creates an empty store.
     #[must_use]
     pub fn new(world: World, client: Client, filter: Arc<ApiFilter>) -> Self {
         Self {
@@ -208,7 +208,7 @@ impl Contents {
         Some(Arc::clone(decision.catalog.get_or_init(make)))
     }
 
-    /// Whether only the hub's flags keep the selectors of `placement` from finding an object that `owner` has.
+    /// Whether `placement` would select an object of `owner` if the hub's flags didn't exclude it.
     pub(crate) async fn is_excluded(
         &self,
         id: &ManifestId,

@@ -16,7 +16,7 @@ use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::Selected;
 use windlass_plan::selection::outcome::Selection;
 
-/// Orders events in this process. Times can't: two of them may be equal.
+/// Orders events in this process. Timestamps can't do that, because two may be equal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Tick(u64);
 
@@ -47,13 +47,13 @@ struct Slot {
 
 #[derive(Default)]
 struct State {
-    /// When the reconcile began that has not decided yet.
+    /// When the current reconcile began, if it has not decided yet.
     running: Option<Tick>,
     /// The last decision, and when its reconcile began.
     last: Option<(Tick, Arc<Decision>)>,
 }
 
-/// See the module. Clones share everything.
+/// The last decision of each placement, and a way to wait for the next one. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct Decisions {
     slots: Arc<DashMap<ObjectKey, Arc<Slot>>>,
@@ -65,12 +65,12 @@ impl Decisions {
         Tick(self.ticks.fetch_add(1, Ordering::Relaxed) + 1)
     }
 
-    /// A reconcile begins.
+    /// Records that a reconcile begins.
     pub fn begin(&self, placement: &ObjectKey) {
         self.slot(placement).state.lock().running = Some(self.tick());
     }
 
-    /// The reconcile has written its bindings, or has failed to.
+    /// Publishes a decision. Call it after the reconcile has written its bindings, or has failed to.
     pub fn decide(&self, placement: &ObjectKey, mut decision: Decision) {
         let slot = self.slot(placement);
         let mut state = slot.state.lock();
@@ -94,7 +94,7 @@ impl Decisions {
         slot.changed.notify_waiters();
     }
 
-    /// The placement is deleted.
+    /// Drops the decision of a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
         if let Some((_, slot)) = self.slots.remove(placement) {
             slot.changed.notify_waiters();
@@ -124,7 +124,7 @@ impl Decisions {
         while is_there() {
             let slot = self.slot(&key);
             let changed = slot.changed.notified();
-            // The queue comes first, because a key moves from there to a reconcile.
+            // Check the queue first, because a key moves from the queue to a running reconcile.
             let is_due = queue.is_due(&key);
             let current = {
                 let state = slot.state.lock();

@@ -60,7 +60,7 @@ use crate::pull::deliver::Pull;
 use crate::worker::{Next, work};
 use crate::world::World;
 
-/// Delivers bindings. Clones share everything.
+/// Delivers bindings. Clones share their state.
 #[derive(Clone)]
 pub struct Delivery {
     world: World,
@@ -75,7 +75,7 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// Connects the parts of delivery; nothing runs yet.
+    /// Creates the controller without starting it.
     #[must_use]
     pub fn new(
         world: World,
@@ -99,7 +99,7 @@ impl Delivery {
         }
     }
 
-    /// Works until the queue is closed. Many workers run this at once, so they share it.
+    /// Reconciles bindings until the queue is closed. Many workers run this at once, so they share `self`.
     pub async fn work(self: Arc<Self>) {
         let queue = self.world.queues.bindings.clone();
         let this = &self;
@@ -130,7 +130,7 @@ impl Delivery {
         step.finish(Box::pin(self.reconcile(key, binding)).await)
     }
 
-    /// A binding was deleted.
+    /// Cleans up after a deleted binding.
     fn forget(&self, key: &ObjectKey) -> Next {
         self.members.note_held(key, false);
         self.world.confirmed.forget(key);
@@ -147,7 +147,7 @@ impl Delivery {
         if binding.metadata.deletion_timestamp.is_some() {
             return self.remove(&binding).await;
         }
-        // A binding that is being deleted may be waiting for its cluster, and this one ends its removal.
+        // An older binding that is being deleted may be waiting for the cluster. This binding ends that removal.
         for other in self
             .world
             .bindings_to(&parent(&binding), &binding.spec.target_cluster)
@@ -292,7 +292,7 @@ impl Delivery {
         }
     }
 
-    /// Nothing is sent: the cluster keeps running what it has.
+    /// Reports that nothing is sent to the cluster, which keeps running its current version.
     async fn refused(
         &self,
         binding: &Binding,

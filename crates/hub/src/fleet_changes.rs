@@ -6,11 +6,11 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use windlass_plan::cluster_change::ClusterChange;
 
-/// Clones share the counts.
+/// Counts the changes of member clusters. Clones share the counts.
 #[derive(Clone, Default)]
 pub(crate) struct FleetChanges(Arc<Mutex<Counts>>);
 
-/// The numbers of changes so far, by whom they affect.
+/// The number of changes so far, by the placements that they affect.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Counts {
     to_all: u64,

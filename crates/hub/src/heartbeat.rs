@@ -42,7 +42,8 @@ pub enum Verdict {
     Silent,
 }
 
-/// See the module. `T` is the value that the member writes: `lastReceivedHeartbeat`, or the status of a condition.
+/// Tracks when the hub last saw a member change a value. `T` is that value: `lastReceivedHeartbeat`, or the status of a
+/// condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Heartbeat<T> {
     seen: Option<Seen<T>>,
@@ -98,7 +99,7 @@ impl<T: PartialEq> Heartbeat<T> {
         self.seen.as_ref()?.changed
     }
 
-    /// See the table of the module. `threshold` is the maximum length of a silence.
+    /// Returns whether the writer is alive, silent or unknown at `now`. `threshold` is the longest tolerated silence.
     #[must_use]
     pub fn verdict(&self, now: Instant, threshold: Duration) -> Verdict {
         let Some(seen) = &self.seen else {
@@ -164,7 +165,7 @@ pub struct KnownSince {
 }
 
 impl KnownSince {
-    /// The cluster is seen for the first time.
+    /// Starts counting for a cluster that the hub sees for the first time.
     #[must_use]
     pub fn now() -> Self {
         Self {
@@ -213,9 +214,9 @@ mod tests {
     }
 
     #[test]
-    fn the_table_of_the_module() {
+    fn verdict_depends_on_time_since_the_last_observed_change() {
         let start = clock::monotonic();
-        // The observed values with their times, then the verdict at a given second.
+        // Columns: the observed values by second, the expected verdicts by second, the second of the last change.
         type Row = (
             &'static [(u64, &'static str)],
             &'static [(u64, Verdict)],
@@ -241,7 +242,7 @@ mod tests {
                 ],
                 Some(30),
             ),
-            // It is back after its clock was corrected, which also is a sign of life.
+            // The member's clock was set back. An earlier timestamp is a sign of life, too.
             (&[(0, "b"), (70, "a")], &[(70, Verdict::Alive)], Some(70)),
             (
                 &[(0, "a"), (10, "b"), (20, "b")],
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn one_looks_again_when_silence_begins_to_count() {
+    fn until_silent_returns_the_time_left_before_the_threshold() {
         let start = clock::monotonic();
         let mut last_heartbeat = Heartbeat::default();
         let left = |last_heartbeat: &Heartbeat<u8>, second| {
@@ -285,12 +286,12 @@ mod tests {
     }
 
     #[test]
-    fn a_report_that_is_gone_is_silence() {
+    fn deleted_or_empty_report_is_not_a_heartbeat() {
         let start = clock::monotonic();
         let verdict = |last_heartbeat: &Heartbeat<Option<u8>>, second| {
             last_heartbeat.verdict(at(start, second).instant, THRESHOLD)
         };
-        // It was deleted, and the hub has created an empty one.
+        // The report was deleted, and the hub has created an empty one.
         let mut last_heartbeat = Heartbeat::default();
         last_heartbeat.observe_report(Some(1), at(start, 0));
         last_heartbeat.observe_report(Some(2), at(start, 10));
@@ -300,14 +301,14 @@ mod tests {
         assert_eq!(verdict(&last_heartbeat, 70), Verdict::Silent);
         assert!(last_heartbeat.observe_report(Some(3), at(start, 80)));
         assert_eq!(verdict(&last_heartbeat, 80), Verdict::Alive);
-        // It was deleted before the hub started, and there is none.
+        // The report was deleted before the hub started.
         let mut last_heartbeat = Heartbeat::default();
         last_heartbeat.expect(None, at(start, 5));
         assert_eq!(verdict(&last_heartbeat, 64), Verdict::Unknown);
         assert_eq!(verdict(&last_heartbeat, 65), Verdict::Silent);
         assert!(last_heartbeat.observe_report(Some(3), at(start, 70)));
         assert_eq!(verdict(&last_heartbeat, 70), Verdict::Alive);
-        // For a new one, the time starts with its creation.
+        // For a new, empty report, silence counts from its creation.
         let mut last_heartbeat = Heartbeat::default();
         last_heartbeat.observe_report(None, at(start, 5));
         assert_eq!(verdict(&last_heartbeat, 64), Verdict::Unknown);
@@ -347,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silence_ends_once() {
+    fn only_the_first_heartbeat_after_a_silence_ends_it() {
         let time = |second| Timestamp::from_second(second).unwrap();
         for (about, before, now, expected) in [
             ("never heard of", None, 0, false),
@@ -368,7 +369,7 @@ mod tests {
         /// However rarely the heartbeats of a large fleet are written, neither the written nor the received ones wake
         /// placements.
         #[test]
-        fn heartbeats_in_time_wake_nobody(
+        fn timely_heartbeats_wake_no_placement(
             beats in proptest::collection::vec(1i64..=300, 1..60),
             fleet in 1usize..10_000,
         ) {
@@ -393,10 +394,8 @@ mod tests {
             }
         }
 
-        /// However wrong the member's clock is, and however it jumps, the verdict is the same as with a correct
-        /// clock.
         #[test]
-        fn the_members_clock_does_not_matter(
+        fn member_clock_skew_does_not_change_the_verdict(
             beats in proptest::collection::vec(1u64..200, 1..20),
             skew in -1_000_000i64..1_000_000,
         ) {
@@ -419,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn long_waits_for_probes_end_together() {
+    fn long_probe_delays_are_aligned_into_batches() {
         let millis = Duration::from_millis;
         for (wait, uptime, expected) in [
             (20_000, 100, 19_900),

@@ -1,4 +1,4 @@
-//! What the stored versions of a placement say about an object. Each snapshot is read at most once for this.
+//! Looks up objects in the stored versions of a placement. Each snapshot is read at most once for this.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,20 +15,21 @@ use windlass_render::manifest::ManifestId;
 /// What is remembered about one placement.
 #[derive(Default)]
 pub(crate) struct Remembered {
-    /// By UID of the snapshot.
+    /// The objects of each snapshot, by the snapshot's UID.
     pub catalogs: HashMap<String, Arc<Catalog>>,
-    /// After its deletion: whether the hub's objects have an annotation that keeps them.
+    /// After the placement's deletion: whether each object on the hub has an annotation that keeps it.
     kept: HashMap<ManifestId, bool>,
     /// The state of the placement for which the cache of placements was last checked against the API server.
     pub checked: String,
 }
 
-/// See the module. Clones share everything.
+/// Caches the lookups of each placement. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct History(Arc<DashMap<ObjectKey, Arc<tokio::sync::Mutex<Remembered>>>>);
 
 impl History {
-    /// All clusters of a placement need the same at the same time, so the first one reads while the others wait.
+    /// Locks the placement's entry. All its clusters need the same data at the same time, so the first one reads it
+    /// while the others wait.
     pub async fn lock(&self, placement: &ObjectKey) -> tokio::sync::OwnedMutexGuard<Remembered> {
         let remembered = Arc::clone(&self.0.entry(placement.clone()).or_default());
         remembered.lock_owned().await

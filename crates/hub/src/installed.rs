@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crd_is_named_as_the_server_has_it() {
+    fn crd_name_is_the_plural_and_the_group() {
         assert_eq!(
             crd_of::<MemberCluster>(&()),
             "memberclusters.cluster.kubernetes-fleet.io"
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_is_missing_is_named() {
+    fn first_missing_crd_field_is_reported_by_path() {
         let known = json!({ "type": "string" });
         let list = |fields: Value| json!({ "items": { "properties": fields } });
         let a = [" status", "  a"];

@@ -13,7 +13,7 @@ const WIDTH: usize = 4;
 /// their share of the workers.
 const CROWDED: usize = 256;
 
-/// See the module. Clones share everything.
+/// One lane per cluster, with a queue of the bindings that wait for a place. Clones share their state.
 #[derive(Clone)]
 pub struct Lanes {
     inner: Arc<Inner>,
@@ -58,7 +58,7 @@ pub struct Place {
 }
 
 impl Lanes {
-    /// Without any keys so far.
+    /// Creates empty lanes. `resume` is called with a waiting key when it is its turn.
     #[must_use]
     pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Self {
         let inner = Inner {
@@ -91,7 +91,7 @@ impl Lanes {
         })
     }
 
-    /// A key no longer needs a place. If it was its turn, it is now that of the next one.
+    /// Withdraws a key that no longer needs a place. If it was its turn, the turn passes to the next key.
     pub fn skip(&self, key: &ObjectKey) {
         let mut state = self.inner.state.lock();
         let next = state.resumed.remove(key).and_then(|lane| state.next(&lane));
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn in_a_crowd_each_cluster_gets_one_place_and_a_deleted_binding_passes_its_turn_on() {
+    fn crowded_lane_admits_one_binding_and_skips_deleted_ones() {
         let resumed: Arc<Mutex<Vec<String>>> = Arc::default();
         let reported = Arc::clone(&resumed);
         let lanes = Lanes::new(move |key| reported.lock().push(key.name));
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_lane_keeps_its_keys_and_lets_others_pass() {
+    fn full_lane_queues_its_keys_without_blocking_other_clusters() {
         let key = |name: &str| ObjectKey::cluster(name);
         let resumed: Arc<Mutex<Vec<ObjectKey>>> = Arc::default();
         let reported = Arc::clone(&resumed);

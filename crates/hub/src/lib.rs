@@ -34,7 +34,7 @@ pub mod triggers;
 mod worker;
 pub mod world;
 
-// Modules that had a place of their own here. Programs may still name them.
+// These modules have moved. The re-exports keep their old paths working.
 pub use caches::{evictions, overrides, runs as update_runs, scoped};
 pub use windlass_plan::works::names as works;
 pub use windlass_plan::{cluster_change as matters, removal, render, report_back};

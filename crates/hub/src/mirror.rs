@@ -71,7 +71,7 @@ enum Given {
 }
 
 impl ReportBack {
-    /// Without any copies so far. `discovery` is that of the hub.
+    /// Creates an instance that has copied nothing yet. `discovery` is that of the hub.
     #[must_use]
     pub fn new(writer: Writer, discovery: Discovery, resources: Resources) -> Self {
         Self {
@@ -304,7 +304,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_steers_the_hub_is_not_copied() {
+    fn status_of_kinds_that_control_the_hub_is_not_copied() {
         for (group, kind, expected) in [
             (CLUSTER_GROUP, "MemberCluster", true),
             (PLACEMENT_GROUP, "ClusterResourcePlacement", true),
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn generations_are_those_of_the_hubs_object() {
+    fn observed_generations_are_translated_to_the_hub_object() {
         let status = |own: i64, condition: i64| {
             json!({"observedGeneration": own, "replicas": 2,
                    "conditions": [{"type": "Available", "observedGeneration": condition}],

@@ -17,7 +17,7 @@ use crate::caches::overrides::{BY_PARENT, newest, without_effect};
 use crate::worker::{Next, work};
 use crate::world::World;
 
-/// Reconciles overrides. Clones share everything.
+/// Reconciles overrides. Clones share their state.
 #[derive(Clone)]
 pub struct OverrideActor {
     world: World,
@@ -26,7 +26,7 @@ pub struct OverrideActor {
 }
 
 impl OverrideActor {
-    /// Connects the parts of an actor; nothing runs yet.
+    /// Creates the actor without starting it.
     #[must_use]
     pub fn new(world: World, writer: Writer) -> Self {
         Self {
@@ -36,7 +36,7 @@ impl OverrideActor {
         }
     }
 
-    /// Works until the queue is closed.
+    /// Reconciles overrides until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.overrides.clone();
         work(queue, "override", |key| {
@@ -136,7 +136,7 @@ impl OverrideActor {
             let named = self.world.bindings.all_related(BY_OVERRIDE);
             let index = index.max(newest::beyond(key, named));
             let mut index = newest::free(of, cache, index);
-            // A rollback would take a new snapshot for the lost one that a run names.
+            // Skip names that a run refers to. A rollback would mistake the new snapshot for the lost one.
             let snapshot = |index| {
                 ObjectKey::namespaced(&key.namespace, names::override_snapshot(&key.name, index))
             };

@@ -62,7 +62,7 @@ impl OwnStatuses {
     }
 }
 
-/// A status is being written.
+/// Guard for a status write in progress.
 pub(crate) struct Writing(OwnStatuses, Id);
 
 impl Drop for Writing {

@@ -12,7 +12,7 @@ use crate::rate_limit::RateLimit;
 /// The objects to reconcile.
 #[derive(Clone, Default)]
 pub struct Queues {
-    /// Placements.
+    /// Keys of placements.
     pub placements: Queue<ObjectKey>,
     /// Bindings, for delivery.
     pub bindings: Queue<ObjectKey>,

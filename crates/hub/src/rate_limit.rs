@@ -21,14 +21,14 @@ const PER_BINDING: Duration = Duration::from_micros(50);
 /// Longest pause.
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// When each placement can be reconciled again. Clones share everything.
+/// When each placement can be reconciled again. Clones share their state.
 #[derive(Clone, Default)]
 pub struct RateLimit {
     from: Arc<DashMap<ObjectKey, Instant>>,
 }
 
 impl RateLimit {
-    /// A reconcile of a placement with that many bindings starts.
+    /// Records that a reconcile starts for a placement with that many bindings.
     pub fn begins(&self, placement: &ObjectKey, bindings: usize) {
         match pause(bindings) {
             Duration::ZERO => drop(self.from.remove(placement)),
@@ -39,7 +39,7 @@ impl RateLimit {
         }
     }
 
-    /// The placement was deleted.
+    /// Forgets a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
         self.from.remove(placement);
     }
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_rollout_costs_no_more_looks_in_a_large_fleet() {
+    async fn reconciles_per_rollout_do_not_grow_with_the_fleet() {
         let every = Duration::from_millis(1);
         // Twice as many clusters report for twice as long, and each reconcile costs twice as much.
         for (bindings, bound) in [(375, 45), (750, 45), (1500, 45), (3000, 45), (5000, 45)] {
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_stands_alone_is_looked_at_at_once() {
+    async fn small_placements_and_isolated_changes_are_not_delayed() {
         for (about, bindings, every, looks) in [
             ("a small placement", 40, Duration::from_millis(1), 80),
             (
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pause_grows_with_the_bindings() {
+    fn reconcile_delay_grows_with_the_number_of_bindings() {
         for (bindings, millis) in [
             (0, 0.0),
             (SMALL, 0.0),

@@ -145,8 +145,8 @@ pub async fn run_in_context(
     run_until(options, files, Box::pin(shutdown)).await
 }
 
-/// This function has no type parameters and is not inlined, so that a crate that starts a hub does not compile the
-/// whole hub again.
+/// The body of [`run`]. It has no type parameters and is not inlined, so that a crate that starts a hub does not
+/// compile the whole hub again.
 #[inline(never)]
 fn run_until(
     options: HubOptions,

@@ -74,7 +74,7 @@ const NODE_DEBOUNCE: Duration = Duration::from_millis(500);
 const HEALTH_DEBOUNCE: Duration = Duration::from_secs(5);
 const MANY_CLUSTERS: usize = 64;
 
-/// See the module. Clones share everything.
+/// Turns changes into entries of the reconcile queues. Clones share their state.
 #[derive(Clone)]
 pub struct Triggers {
     queues: Queues,
@@ -96,7 +96,7 @@ impl Triggers {
         Self::new(queues.clone(), observer)
     }
 
-    /// For placements.
+    /// Handles changes of placements.
     pub fn placement(
         &self,
         bindings: ScopedCache<Binding>,
@@ -137,13 +137,13 @@ impl Triggers {
             && is_confirmed(old) == is_confirmed(new)
     }
 
-    /// For objects that a placement owns: a change triggers their placement.
+    /// Handles changes of objects that a placement owns, by enqueuing that placement.
     pub fn owned<K: Resource + 'static>(&self) -> OnChange<K> {
         let queue = self.queues.placements.clone();
         Arc::new(move |change| enqueue_parents(&queue, change))
     }
 
-    /// For policy snapshots.
+    /// Handles changes of policy snapshots.
     pub fn policy(&self) -> OnChange<PolicySnapshot> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
@@ -153,7 +153,7 @@ impl Triggers {
         })
     }
 
-    /// For the copy of a placement's status. If somebody changes or deletes it, it is written again.
+    /// Handles changes of the copy of a placement's status. If somebody changes or deletes it, it is written again.
     pub fn status_copy(&self) -> OnChange<ClusterResourcePlacementStatus> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
@@ -164,7 +164,7 @@ impl Triggers {
         })
     }
 
-    /// For bindings.
+    /// Handles changes of bindings.
     pub fn binding(&self) -> OnChange<Binding> {
         let this = self.clone();
         Arc::new(move |change| {
@@ -187,7 +187,7 @@ impl Triggers {
         })
     }
 
-    /// Only the status of a binding of this placement has changed.
+    /// Enqueues a placement, with a rate limit, after only the status of one of its bindings has changed.
     pub(crate) fn binding_status(&self, placement: ObjectKey) {
         let queues = &self.queues;
         queues.rate_limit.add(&queues.placements, placement);
@@ -210,7 +210,7 @@ impl Triggers {
             || old.status != new.status && !own.has(change, |new| new.status.as_ref())
     }
 
-    /// For member clusters.
+    /// Handles changes of member clusters.
     pub fn cluster(
         &self,
         placements: ScopedCache<Placement>,
@@ -271,22 +271,22 @@ impl Triggers {
         })
     }
 
-    /// An object that a placement selects has changed.
+    /// Enqueues a placement after an object that it selects has changed.
     pub fn selected(&self, placement: &ObjectKey) {
         self.queues.placements.add(placement.clone());
     }
 
-    /// An update run of a placement can take its next step at once.
+    /// Enqueues a placement whose update run can take its next step at once.
     pub fn run_continues(&self, placement: &ObjectKey) {
         self.queues.placements.add(placement.clone());
     }
 
-    /// The cluster of a binding has answered, and the placement was waiting for it.
+    /// Enqueues a placement that was waiting for a cluster to answer.
     pub fn answered(&self, placement: ObjectKey) {
         self.queues.placements.add(placement);
     }
 
-    /// A member cluster has become healthy, or no longer is.
+    /// Call this when a member cluster becomes healthy or unhealthy.
     pub fn health(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
         // After a start or an outage, many clusters change together. One reconcile of a placement then covers them.
         let Depth {
@@ -307,7 +307,7 @@ impl Triggers {
         }
     }
 
-    /// A member cluster has answered. Its deadlines had passed while nobody knew whether it was there.
+    /// Call this when a member cluster answers after its deadlines have passed while its state was unknown.
     pub fn overdue(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
         let all = bindings.by_index(BY_CLUSTER, cluster);
         for binding in all.iter().filter(|binding| may_have_clock(binding)) {
@@ -315,7 +315,7 @@ impl Triggers {
         }
     }
 
-    /// A member cluster reports again after a silence: any placement may select it.
+    /// Call this when a member cluster reports again after a silence, because any placement may now select it.
     pub fn silence_ended(&self, placements: &ScopedCache<Placement>) {
         self.queues
             .fleet_changes
@@ -325,7 +325,7 @@ impl Triggers {
         }
     }
 
-    /// The current version of an override can't be stored. The placements that wait for it report why.
+    /// Call this when the current version of an override can't be stored. The placements that wait for it report why.
     pub fn stuck<K: Cached>(
         &self,
         stuck: &K,
@@ -342,7 +342,7 @@ impl Triggers {
         }
     }
 
-    /// For placed objects and AppliedWorks on a member cluster.
+    /// Handles changes of placed objects and AppliedWorks on a member cluster.
     pub fn placed_object(&self, cluster: &str, bindings: &ScopedCache<Binding>) -> Wake {
         let (queues, cluster, bindings) =
             (self.queues.clone(), cluster.to_owned(), bindings.clone());
@@ -358,7 +358,7 @@ impl Triggers {
         })
     }
 
-    /// For the Nodes of a member cluster.
+    /// Handles changes of the Nodes of a member cluster.
     pub fn node(&self, cluster: &str) -> OnChange<Node> {
         self.node_of_any_type(cluster)
     }
@@ -369,7 +369,7 @@ impl Triggers {
         Arc::new(move |_| queue.add_after(cluster.clone(), NODE_DEBOUNCE))
     }
 
-    /// For ClusterProfiles.
+    /// Handles changes of ClusterProfiles.
     pub fn profile(&self) -> OnChange<ClusterProfile> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
@@ -379,21 +379,21 @@ impl Triggers {
         })
     }
 
-    /// A member cluster has taken a step in leaving, after which its bindings may be released.
+    /// Call this when a member cluster has taken a step in leaving, after which its bindings may be released.
     pub fn leaving(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
         for binding in bindings.by_index(BY_CLUSTER, cluster) {
             self.queues.bindings.add(ObjectKey::of(&*binding));
         }
     }
 
-    /// A selected object has a new generation, which the status that is copied to it contains.
+    /// Call this when a selected object has a new generation, because the status that is copied to it contains that.
     pub fn mirrored(&self, placement: &ObjectKey, bindings: &ScopedCache<Binding>) {
         for binding in bindings.under(BY_PLACEMENT, placement) {
             self.queues.bindings.add(ObjectKey::of(&*binding));
         }
     }
 
-    /// For Secrets with the credentials of a member cluster.
+    /// Handles changes of Secrets with the credentials of a member cluster.
     pub fn credentials(&self) -> OnChange<Secret> {
         let queue = self.queues.clusters.clone();
         Arc::new(move |change| {

@@ -14,9 +14,8 @@ fn of(placement: Option<&str>) -> Option<Arc<Binding>> {
     Some(Arc::new(binding))
 }
 
-/// Whether the reconcile of its placement can wait for a moment.
 #[test]
-fn only_the_status_of_a_binding_can_wait() {
+fn only_status_changes_of_a_binding_are_rate_limited() {
     type Edit = fn(&mut Binding);
     let rows: [(&str, Edit, bool); 8] = [
         ("nothing", |_| (), false),
@@ -78,9 +77,8 @@ fn only_the_status_of_a_binding_can_wait() {
     }
 }
 
-/// The old state counts as much as the new one.
 #[tokio::test]
-async fn a_change_is_the_affair_of_who_had_it_and_who_has_it() {
+async fn change_enqueues_the_old_and_the_new_parent_placement() {
     for (old, new, expected) in [
         (None, of(Some("a")), vec!["a"]),
         (of(Some("a")), of(Some("a")), vec!["a"]),
@@ -109,9 +107,9 @@ async fn a_change_is_the_affair_of_who_had_it_and_who_has_it() {
     }
 }
 
-/// What a reconcile has written is no reason for the next one; what somebody else has written there is.
+/// A status that this process writes triggers no reconcile. The same status from another writer does.
 #[test]
-fn a_status_of_our_own_triggers_nothing() {
+fn own_binding_and_placement_status_writes_trigger_no_reconcile() {
     let queues = Queues::default();
     let triggers = Triggers::silent(&queues);
     let (key, old) = (ObjectKey::cluster("b"), of(Some("a")));
@@ -188,7 +186,7 @@ fn only_others_trigger<K, S>(
 }
 
 #[tokio::test]
-async fn own_statuses_of_other_kinds_trigger_nothing() {
+async fn own_status_writes_of_other_kinds_trigger_no_reconcile() {
     use caches::{addons::Triggers as _, evictions::Triggers as _, runs::Triggers as _};
     let of = |spec: Value| json!({"spec": spec, "status": {}});
     let policy = json!({"spec": {"policyHash": ""}, "status": {"observedCRPGeneration": 1}});

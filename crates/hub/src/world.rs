@@ -39,20 +39,20 @@ use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::triggers::Triggers;
 
-/// See the module. Clones share everything.
+/// All caches and queues of the hub, and the state that its actors share. Clones share their state.
 #[derive(Clone)]
 pub struct World {
-    /// Placements.
+    /// ClusterResourcePlacements and ResourcePlacements.
     pub placements: ScopedCache<Placement>,
-    /// Policy snapshots.
+    /// The policy snapshots of both scopes.
     pub policies: ScopedCache<PolicySnapshot>,
     /// Metadata of resource snapshots.
     pub snapshots: ScopedCache<SnapshotMeta>,
-    /// Bindings.
+    /// The bindings of both scopes.
     pub bindings: ScopedCache<Binding>,
     /// Copies of placements' statuses in the namespaces that they select.
     pub copies: Cache<ClusterResourcePlacementStatus>,
-    /// Member clusters.
+    /// All MemberClusters on the hub.
     pub clusters: Cache<MemberCluster>,
     /// Credentials of member clusters.
     pub secrets: Cache<Secret>,
@@ -213,7 +213,7 @@ impl World {
     }
 }
 
-/// A decoded list has room for up to twice its length. With one object per cluster, that adds up.
+/// Frees spare capacity. A decoded list has room for up to twice its length, which adds up with one entry per cluster.
 fn tighten_placement(placement: &mut Placement) {
     let Some(status) = &mut placement.status else {
         return;
@@ -227,7 +227,7 @@ fn tighten_placement(placement: &mut Placement) {
         .for_each(Vec::shrink_to_fit);
 }
 
-/// As [`tighten_placement`].
+/// Frees spare capacity, like [`tighten_placement`].
 fn tighten_binding(binding: &mut Binding) {
     if let Some(status) = &mut binding.status {
         status.conditions.iter_mut().for_each(Vec::shrink_to_fit);

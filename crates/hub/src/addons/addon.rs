@@ -15,7 +15,7 @@ use crate::contents::Contents;
 use crate::select::Resources;
 use crate::world::World;
 
-/// Reconciles Addons. Clones share everything.
+/// Reconciles Addons. Clones share their state.
 #[derive(Clone)]
 pub struct AddonActor {
     pub(super) world: World,
@@ -29,12 +29,12 @@ pub struct AddonActor {
     pub(super) seen: crate::addons::envelope_digests::Seen,
     /// Limits parallel downloads per repository.
     pub(super) slots: Slots,
-    /// Rejected renders, because another attempt would have the same result.
+    /// Rejected renders. They are remembered because a retry would have the same result.
     pub(super) refused: Arc<Mutex<HashMap<String, (Digest, Why)>>>,
 }
 
 impl AddonActor {
-    /// Connects the parts of an actor; nothing runs yet.
+    /// Creates the actor without starting it.
     #[must_use]
     pub fn new(
         world: World,

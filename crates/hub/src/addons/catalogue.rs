@@ -98,7 +98,7 @@ pub(super) fn of(caches: &AddonCaches, repository: &str) -> Vec<Arc<AddonChart>>
     caches.charts.by_index(BY_REPOSITORY, repository)
 }
 
-/// The known tags, for a registry that is asked only for changes.
+/// Returns the known tags, so that the next read of a registry fetches only changes.
 pub(super) fn tags(caches: &AddonCaches, repository: &str) -> KnownTags {
     let all = of(caches, repository).into_iter().map(|chart| {
         let known = Known {

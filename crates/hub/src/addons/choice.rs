@@ -24,9 +24,9 @@ const LOOKUP_TIMEOUT: SignedDuration = SignedDuration::from_mins(2);
 /// The selected version.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Chosen {
-    /// The version. If the catalogue no longer lists it, only its spelling is known.
+    /// The version. If the catalogue no longer lists it, only its version string is known.
     pub version: ChartVersion,
-    /// It is the version that is already rendered, whatever else the repository offers.
+    /// Whether the Addon keeps the version that is already rendered, regardless of what the repository offers.
     pub is_kept: bool,
     /// The repository now offers another chart under the name of the rendered version.
     pub is_republished: bool,
@@ -34,8 +34,8 @@ pub(super) struct Chosen {
     pub held_back: Option<String>,
 }
 
-/// A version that was selected for the same spec stays, unless the Addon follows new versions. This holds even if the
-/// repository or chart no longer exists.
+/// Selects the chart version. A version that was selected for the same spec stays, unless the Addon follows new
+/// versions. This holds even if the repository or chart no longer exists.
 ///
 /// # Errors
 /// What the Addon waits for, or what the user must fix.
@@ -52,7 +52,7 @@ pub(super) fn choose(
     among(addon, known, versions).map_err(|error| why_not(caches, addon, chart.as_deref(), &error))
 }
 
-/// The same, from these versions.
+/// Like [`choose`], with the available versions given.
 fn among(
     addon: &Addon,
     known: &AddonStatus,
@@ -199,8 +199,8 @@ mod tests {
 
     use super::*;
 
-    /// The version selected from these (`VERSION DIGEST`) for that range, while this one is running: the version with
-    /// its digest, and the version that is held back.
+    /// Selects from `offers` (each `VERSION DIGEST`) for `range`. `runs` is the previous range and the running version.
+    /// Returns the selected version, its digest, and the version that is held back.
     fn chosen(
         range: &str,
         policy: UpdatePolicy,
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn which_version_it_gets() {
+    fn version_choice_follows_range_policy_and_running_version() {
         use UpdatePolicy::{Automatic, Manual};
         let both = ["1.1.0 b", "1.0.0 a"];
         let runs = |of, what| Some((of, what));

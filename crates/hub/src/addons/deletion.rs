@@ -23,8 +23,8 @@ use crate::caches::scoped::api_in;
 use crate::installed::{crd_of, is_kind_deleted};
 
 impl AddonActor {
-    /// The Addon with the finalizer. If the hub has no right to set it, deleting the CustomResourceDefinition also
-    /// deletes the placed resources.
+    /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
+    /// also deletes the placed resources.
     pub(super) async fn hold(&self, addon: Arc<Addon>) -> Result<Arc<Addon>, ApiError> {
         let finalizer = labels::ADDON_FINALIZER;
         match self.writer.add_finalizer(&*addon, finalizer).await {

@@ -12,7 +12,6 @@ use windlass_status::digest::Digest;
 pub(crate) struct Seen(Arc<Mutex<HashMap<String, Versions>>>);
 
 impl Seen {
-    /// Forgets a deleted Addon.
     pub(crate) fn forget(&self, addon: &str) {
         self.lock().remove(addon);
     }

@@ -29,7 +29,7 @@ pub(super) const CONFLICT: &str = "EnvelopeConflict";
 /// Maximum number of envelopes written at the same time.
 const AT_ONCE: usize = 4;
 
-/// The envelopes in the form of a status.
+/// Converts envelopes to entries of the Addon's status.
 pub(super) fn list(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
     let listed = envelopes.iter().map(|envelope| RenderedEnvelope {
         namespace: envelope.namespace.clone(),
@@ -96,12 +96,13 @@ async fn holds(
     Ok(digest.is(&envelope.digest))
 }
 
-/// It needs both: the label, so that it is selected, and the owner reference, so that it is deleted with the Addon.
+/// An envelope needs both the label, so that it is selected, and the owner reference, so that it is deleted with the
+/// Addon.
 fn is_ours(meta: &Meta, addon: &Addon) -> bool {
     meta.labels().get(labels::ADDON) == Some(&addon.name_any()) && is_owned_by(meta, addon)
 }
 
-/// The object of another owner that has the name of an envelope to be written.
+/// Finds an object of another owner whose name conflicts with one of the envelopes.
 pub(super) async fn conflict(
     actor: &AddonActor,
     addon: &Addon,
@@ -263,7 +264,7 @@ async fn write_one(
     })?;
     let namespaced = listed.namespace.is_some();
     let known = actor.world.addons.envelope(namespaced, &key_of(listed));
-    // It was written before the hub died, or before another envelope could not be written.
+    // The envelope may already be written, if the hub crashed or a later write failed.
     let is_marked = |meta: &Arc<Meta>| {
         let marks = [labels::ADDON_RENDER, labels::ADDON_PARTS];
         marks
@@ -303,8 +304,8 @@ async fn store(
         return actor.writer.replace_dyn(&kind, &object).await;
     }
     match actor.writer.create_dyn(&kind, &object).await {
-        // An envelope of this Addon without its label, or one created a moment ago. The hub does not touch objects of
-        // others.
+        // The existing object may be this Addon's envelope that lost its label or was just created. The hub does not
+        // touch objects of other owners.
         Err(ApiError::AlreadyExists(message)) => {
             let live = actor.writer.get_dyn(&kind, namespace, &listed.name).await?;
             let live = live.filter(|live| belongs(live, addon));

@@ -5,7 +5,6 @@ use kube::ResourceExt;
 use windlass_api::addon::{self, Addon};
 use windlass_api::labels;
 
-/// Owner reference to an Addon.
 pub(super) fn owner_of(addon: &Addon) -> OwnerReference {
     OwnerReference {
         api_version: format!("{}/{}", addon::GROUP, addon::VERSION),
@@ -17,7 +16,6 @@ pub(super) fn owner_of(addon: &Addon) -> OwnerReference {
     }
 }
 
-/// Whether an object belongs to an Addon.
 pub(super) fn is_owned_by<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     let uid = addon.uid();
     let mut owners = object.owner_references().iter();

@@ -1,4 +1,5 @@
-//! The placement of an Addon, which the hub or a user has created; and whether the render has reached the clusters.
+//! Maintains the placement of an Addon, which the hub or a user created, and reports whether the render has reached the
+//! clusters.
 
 use std::collections::BTreeMap;
 
@@ -70,8 +71,8 @@ pub(super) async fn ensure(
     }
     let asked = wanted.annotations().get(ASKED);
     let (is, should) = (json!(live.spec), json!(wanted.spec));
-    // A field that the Addon does not set was added by somebody. Inside the fields that it sets, the API server adds
-    // defaults.
+    // If a field exists that the Addon does not set, a user added it. Inside the fields that the Addon sets, the API
+    // server adds defaults.
     let added = ["policy", "strategy"]
         .iter()
         .any(|field| should.get(field).is_none() && is.get(field).is_some());
@@ -158,7 +159,7 @@ fn wanted(
     placement
 }
 
-/// Whether all required values are present, whatever the API server has added.
+/// Whether `is` contains all values of `should`. Fields that the API server added are ignored.
 fn covers(is: &Value, should: &Value) -> bool {
     match (is, should) {
         (Value::Object(is), Value::Object(should)) => should
@@ -197,7 +198,7 @@ fn latest(world: &World, addon: &Addon, render: &str, key: &ObjectKey) -> Option
     })
 }
 
-/// The progress according to a placement.
+/// Derives the progress of the render from the placement's status.
 fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
     let name = placement.name_any();
     if placement.metadata.deletion_timestamp.is_some() {
@@ -209,7 +210,7 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         return Placed::Failed(format!("ClusterResourcePlacement {name}: {message}"));
     }
     let Some((index, true)) = latest else {
-        // The reason why it selects nothing new, for example an envelope that it does not select.
+        // Explain why the placement selects nothing new, for example because it omits an envelope.
         let why = match scheduled {
             Some((Status::Unknown, _, message)) => format!(": {message}"),
             _ => ".".to_owned(),
@@ -312,7 +313,7 @@ fn condition<'a>(
 mod tests {
     use super::*;
 
-    /// A placement of generation 2 whose conditions are these: type, status, generation.
+    /// Builds a placement of generation 2. Each condition is given as (type, status, observed generation).
     fn placement(index: &str, conditions: &[(&str, &str, i64)]) -> Placement {
         let conditions: Vec<Value> = conditions
             .iter()
@@ -332,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn how_far_a_render_has_come() {
+    fn render_progress_follows_the_placement_status() {
         let fine = [("Scheduled", "True", 2), ("Available", "True", 2)];
         for (what, of, latest, expected) in [
             (
@@ -428,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_api_server_adds_is_no_difference() {
+    fn comparison_ignores_fields_added_by_the_api_server() {
         for (is, should, same) in [
             (json!({"a": 1, "added": 2}), json!({"a": 1}), true),
             (json!({"a": 1}), json!({"a": 1, "b": 2}), false),

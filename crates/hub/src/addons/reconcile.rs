@@ -30,13 +30,13 @@ use super::{envelopes, jitter, placement, rendering};
 use crate::caches::addons::name_of;
 use crate::worker::{Next, work};
 
-/// See [`poll_interval`].
+/// Delay before the hub rechecks something that it does not watch ([`poll_interval`]).
 const POLL_INTERVAL: Duration = Duration::from_secs(20);
-/// The same for attempts that cost more.
+/// Like [`POLL_INTERVAL`], for more expensive retries.
 const LATER: Duration = Duration::from_mins(5);
 
 impl AddonActor {
-    /// Works until the queue is closed.
+    /// Reconciles Addons until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.addons.clone();
         work(queue, "addon", |name| {
@@ -49,7 +49,8 @@ impl AddonActor {
     async fn process(&self, name: &str) -> Result<Next, ApiError> {
         let began = clock::monotonic();
         let next = self.reconcile(name, began).await;
-        // It has changed or can't be reconciled now, so others go first.
+        // If the Addon didn't ask for a slot again, it has changed or can't be reconciled now. Let other Addons go
+        // first.
         self.slots.leave_unless_asked(name, began);
         next
     }
@@ -70,7 +71,7 @@ impl AddonActor {
         let now = clock::now();
         if let Some(left) = waits(&addon, &known, now) {
             self.keep_what_runs(&addon, &known).await?;
-            // The time may still have passed.
+            // The timeout may expire even if the pass failed.
             let generation = addon.metadata.generation.unwrap_or_default();
             let (status, ends) = placed::again(&known, generation, Terms::of(&addon, &known), now);
             self.write(&addon, &status).await?;
@@ -78,7 +79,7 @@ impl AddonActor {
             return Ok(Next::After(ends.into_iter().fold(left, Duration::min)));
         }
         known.placement = Some(name_of(&addon));
-        // Only what this pass has read and written itself. Later changes belong to the next pass.
+        // Use only what this pass has read and written. Later changes belong to the next pass.
         let mut live = addon;
         let (outcome, later) = self.pass(&mut live, &mut known).await?;
         if let Some(left) = self.slots.is_short(name, began, clock::monotonic()) {
@@ -140,8 +141,8 @@ impl AddonActor {
             return Ok((self.place(live, known).await?, None));
         };
         let holds = self.keep_what_runs(live, known).await?;
-        // The user has changed nothing: there is another version of Helm, or a newer version of the chart. What runs
-        // is still right.
+        // The user has changed nothing: only the version of Helm or of the chart is new. The running version is still
+        // valid.
         if !holds || !serves(live, known) {
             return Ok((outcome, None));
         }
@@ -155,8 +156,8 @@ impl AddonActor {
         Ok((self.place(live, known).await?, Some(LATER)))
     }
 
-    /// Restores the envelopes of the running version if necessary, whatever else is not possible. Returns whether all
-    /// exist.
+    /// Restores the envelopes of the running version if necessary, even if the rest of the pass fails. Returns whether
+    /// all of them exist.
     async fn keep_what_runs(&self, addon: &Addon, known: &AddonStatus) -> Result<bool, ApiError> {
         match &known.envelopes {
             Some(listed) if !listed.is_empty() => self.holds(addon, known, listed).await,
@@ -313,7 +314,7 @@ impl AddonActor {
             },
         };
         let made = rendering::make(self, addon, chosen, &held.archive, helm, digest).await?;
-        // A short absence of Helm says nothing about the chart.
+        // A temporary absence of Helm is not a fault of the chart.
         if let Err(Outcome::Refused(why)) = &made
             && !RenderFault::is_of_helm(why.reason)
         {
@@ -427,8 +428,8 @@ struct RenderInput {
     archive: Option<Held>,
 }
 
-/// How soon to check things again that the hub does not watch: objects of others, Helm, a repository, an admission
-/// policy.
+/// How soon to recheck something that the hub does not watch: objects of other owners, Helm, a repository or an
+/// admission policy.
 fn poll_interval(outcome: &Outcome) -> Option<Duration> {
     match outcome {
         Outcome::Refused(why)
@@ -459,7 +460,7 @@ fn decide(
     })
 }
 
-/// A little longer, so that the time has passed by then.
+/// Returns a delay slightly longer than `left`, so that the deadline has passed when it ends.
 fn passed(left: SignedDuration) -> Duration {
     left.unsigned_abs() + Duration::from_millis(10)
 }

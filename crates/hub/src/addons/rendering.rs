@@ -26,7 +26,6 @@ const HOOKS: usize = 50;
 /// Maximum number of kinds in a status.
 const KINDS: usize = 20;
 
-/// The result of a render.
 pub(super) struct Made {
     /// Digest of its inputs.
     pub digest: Digest,
@@ -66,7 +65,7 @@ pub(super) fn request(addon: &Addon, chart_digest: String) -> RenderRequest {
     }
 }
 
-/// The same for the selected version; none if only its archive identifies the chart.
+/// Like [`request`], for the selected version. Returns `None` if only its archive identifies the chart.
 pub(super) fn input(addon: &Addon, known: &AddonStatus, chosen: &Chosen) -> Option<RenderRequest> {
     let digest = if chosen.is_kept {
         known.chart_digest.clone()
@@ -150,7 +149,7 @@ impl AddonActor {
     }
 }
 
-/// An archive in memory, with the slot that allows that.
+/// An archive in memory, and the slot that it occupies.
 pub(super) struct Held {
     pub archive: Archive,
     _slot: Slot,
@@ -206,7 +205,7 @@ pub(super) async fn make(
     }))
 }
 
-/// The rendered chart, and whether two renders are equal.
+/// Renders the chart twice. Returns the result, and whether both renders are equal.
 async fn twice(
     actor: &AddonActor,
     request: &RenderRequest,
@@ -266,7 +265,6 @@ pub(super) fn strays(addon: &Addon, listed: &[RenderedEnvelope]) -> Option<Place
     })
 }
 
-/// The outcome for a failed render.
 pub(super) fn failed(error: &RenderError) -> Outcome {
     let why = Why::new(error.fault.reason(), &error.message);
     if error.fault.is_terminal() {

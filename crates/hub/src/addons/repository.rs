@@ -25,7 +25,7 @@ use super::{catalogue, jitter};
 use crate::worker::{Next, work};
 use crate::world::World;
 
-/// Reconciles repositories. Clones share everything.
+/// Reconciles repositories. Clones share their state.
 #[derive(Clone)]
 pub struct RepositoryActor {
     world: World,
@@ -44,7 +44,7 @@ struct Last {
 }
 
 impl RepositoryActor {
-    /// Connects the parts of an actor; nothing runs yet.
+    /// Creates the actor without starting it.
     #[must_use]
     pub fn new(world: World, writer: Writer) -> Self {
         Self {
@@ -54,7 +54,7 @@ impl RepositoryActor {
         }
     }
 
-    /// Works until the queue is closed.
+    /// Reconciles repositories until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.repositories.clone();
         work(queue, "repository", |name| {
@@ -99,7 +99,7 @@ impl RepositoryActor {
             sync_request: request.map(String::as_str),
             attempt: Attempt::None,
         };
-        // After a failure, the next read is at its normal time, and complete.
+        // After a failure, the next read is a full one, at the regular time.
         let fails = current.consecutive_fetch_failures.unwrap_or_default() > 0;
         let pending_read = caches.wanted().pending_read(name);
         let wanted = !inputs.suspended && !fails && pending_read.is_some();
@@ -114,7 +114,7 @@ impl RepositoryActor {
             requeue_after,
         } = evaluate(&inputs);
         self.write(&repository, &status).await?;
-        // Not earlier: otherwise a failure that was not recorded would cancel the request.
+        // Complete the request only now. Otherwise a failure that was not recorded would cancel it.
         if let Some(pending_read) = pending_read.filter(|_| inputs.attempt != Attempt::None) {
             caches.wanted().complete_read(name, pending_read);
         }

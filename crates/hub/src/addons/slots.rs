@@ -32,7 +32,7 @@ const SHORT: Duration = Duration::from_secs(3);
 /// Maximum number of remembered slow repositories.
 const REMEMBERED: usize = 1000;
 
-/// See the module. Clones share everything.
+/// Grants download slots to Addons, within the limits above. Clones share their state.
 #[derive(Clone)]
 pub(super) struct Slots {
     state: Arc<Mutex<State>>,
@@ -55,7 +55,7 @@ struct Waiting {
     addon: String,
     repository: String,
     since: Instant,
-    /// When it asked last.
+    /// When the Addon last asked for a slot.
     asked: Instant,
 }
 
@@ -148,7 +148,7 @@ impl State {
 
     fn took(&mut self, repository: &str, took: Duration) {
         self.busy.fetched(repository);
-        // Names of deleted repositories.
+        // Limit the set, because it accumulates the names of deleted repositories.
         if self.slow.len() > REMEMBERED {
             self.slow.clear();
         }
@@ -168,8 +168,8 @@ impl Slots {
         }
     }
 
-    /// A slot to download from a repository and to keep the archive. None: the Addon is reconciled again when there
-    /// is one.
+    /// Takes a slot to download from a repository and to keep the archive. If none is free, returns `None`, and the
+    /// Addon is reconciled again when one is.
     pub(super) fn take(&self, repository: &str, addon: &str, now: Instant) -> Option<Slot> {
         let mut state = self.lock();
         let before = state.of(addon);
@@ -187,7 +187,7 @@ impl Slots {
         })
     }
 
-    /// Removes an Addon from the waiting list unless it has asked since then.
+    /// Removes an Addon from the waiting list, unless it has asked for a slot since `then`.
     pub(super) fn leave_unless_asked(&self, addon: &str, then: Instant) {
         let mut state = self.lock();
         if state.of(addon).is_some_and(|waiting| waiting.asked < then) {
@@ -196,7 +196,7 @@ impl Slots {
         }
     }
 
-    /// For how long the wait of an Addon that has asked since then need not be reported yet.
+    /// If the Addon has asked for a slot since `then`, returns how much longer its wait can stay unreported.
     pub(super) fn is_short(&self, addon: &str, then: Instant, now: Instant) -> Option<Duration> {
         let state = self.lock();
         let waiting = state.of(addon).filter(|waiting| waiting.asked >= then)?;
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_repository_that_hangs_holds_up_its_own_addons_alone() {
+    async fn hanging_repository_blocks_only_its_own_addons() {
         let (slots, queue) = slots();
         let now = clock::monotonic();
         let mut hanging: Vec<Slot> = Vec::new();
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn many_that_hang_leave_room_for_the_others() {
+    async fn slow_repositories_leave_slots_for_fast_ones() {
         let (slots, _queue) = slots();
         let begin = clock::monotonic();
         let ask = |slots: &Slots, now| -> Vec<Slot> {
@@ -312,7 +312,7 @@ mod tests {
         let [a, b] = ["a", "b"].map(|addon| slots.take("works", addon, now));
         assert!(a.is_some() && b.is_some());
         assert_eq!(held.len(), SLOW_ARCHIVES);
-        // When it is fast again, it is treated like any other.
+        // A repository that is fast again is no longer marked as slow.
         held.iter_mut().for_each(|slot| slot.fetched(now));
         drop(held);
         let mut again = slots.take("hangs-0", "hangs-0-7", now);
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_does_not_want_it_any_more_holds_up_nobody() {
+    async fn addon_that_stops_asking_leaves_the_waiting_list() {
         let (slots, queue) = slots();
         let now = clock::monotonic();
         let later = now + Duration::from_nanos(1);
@@ -349,9 +349,9 @@ mod tests {
     }
 
     proptest! {
-        /// For any sequence of events, the limits are kept, and no Addon waits that could continue but was not woken.
+        /// For any sequence of events, the limits hold, and every Addon that can continue has been woken.
         #[test]
-        fn nobody_is_forgotten(steps in prop::collection::vec((0..4u8, 0..40usize, 0..12usize), 1..200)) {
+        fn limits_hold_and_every_unblocked_addon_is_woken(steps in prop::collection::vec((0..4u8, 0..40usize, 0..12usize), 1..200)) {
             let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
             runtime.block_on(async {
                 let (slots, queue) = slots();

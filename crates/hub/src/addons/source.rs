@@ -29,7 +29,6 @@ pub(super) enum SourceError {
 }
 
 impl SourceError {
-    /// The message for people.
     pub(super) fn message(&self) -> &str {
         match self {
             Self::Config(_, message) | Self::Credentials(message) => message,
@@ -155,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_belongs_to_the_cluster_is_sent_nowhere() {
+    fn cluster_secrets_are_rejected_as_repository_credentials() {
         let of = |type_: &str, label: Option<&str>| {
             let mut secret = Secret {
                 type_: Some(type_.to_owned()),

@@ -39,28 +39,28 @@ pub fn is_for(addon: &Addon, placement: &ObjectKey) -> bool {
     placement.namespace.is_empty() && placement.name == name_of(addon)
 }
 
-/// What changes trigger.
+/// Provides the change handlers for the caches of add-ons.
 pub trait Triggers {
-    /// For Addons.
+    /// Handles changes of Addons.
     fn addon(&self) -> OnChange<Addon>;
-    /// For AddonRepositories.
+    /// Handles changes of AddonRepositories.
     fn repository(&self, addons: &Cache<Addon>) -> OnChange<AddonRepository>;
-    /// For AddonCharts.
+    /// Handles changes of AddonCharts.
     fn chart(&self, addons: &Cache<Addon>, wanted: &Wanted) -> OnChange<AddonChart>;
-    /// For Secrets in the hub's namespace.
+    /// Handles changes of Secrets in the hub's namespace.
     fn repository_secret(&self, repositories: &Cache<AddonRepository>) -> OnChange<Meta>;
-    /// For envelopes that an Addon has created.
+    /// Handles changes of the envelopes that Addons created.
     fn envelope(&self) -> OnChange<Meta>;
 }
 
-/// See the module. Clones share everything.
+/// The caches that the actors of Addons and repositories read. Clones share their state.
 #[derive(Clone)]
 pub struct AddonCaches {
-    /// Repositories.
+    /// All AddonRepositories on the hub.
     pub repositories: Cache<AddonRepository>,
-    /// Their charts.
+    /// The charts that the repositories offer.
     pub charts: Cache<AddonChart>,
-    /// Addons.
+    /// All Addons on the hub.
     pub addons: Cache<Addon>,
     /// Metadata of the Secrets in the hub's namespace.
     pub(crate) secrets: Cache<Meta>,
@@ -228,7 +228,7 @@ impl AddonCaches {
         addon.is_some_and(|addon| addon.uid().as_ref() == Some(&owner.uid))
     }
 
-    /// Wakes the Addons that use a placement.
+    /// Returns the cached metadata of an envelope.
     pub(crate) fn envelope(&self, namespaced: bool, key: &ObjectKey) -> Option<Arc<Meta>> {
         self.envelopes[usize::from(namespaced)].get(key)
     }
@@ -256,8 +256,8 @@ impl AddonCaches {
     }
 }
 
-/// Repositories that must be read before their normal time: an Addon specifies a version that the AddonCharts omit,
-/// or an AddonChart was deleted. Clones share everything.
+/// Repositories that must be read before their normal time: an Addon specifies a version that the AddonCharts omit, or
+/// an AddonChart was deleted. Clones share their state.
 #[derive(Clone)]
 pub struct Wanted {
     state: Arc<Mutex<WantedState>>,
@@ -293,7 +293,8 @@ impl Wanted {
         }
     }
 
-    /// Requests a read, once for the same text from an Addon. Returns the time of the request.
+    /// Requests a read of the repository, unless the Addon has already made the same request. Returns the time of the
+    /// request.
     pub(crate) fn ask(&self, repository: &str, addon: &str, words: String) -> Timestamp {
         let mut state = self.lock();
         if let Some((before, at)) = state.asked.get(addon)
@@ -309,7 +310,7 @@ impl Wanted {
         now
     }
 
-    /// An Addon was deleted.
+    /// Drops the request of a deleted Addon.
     pub(crate) fn forget(&self, addon: &str) {
         self.lock().asked.remove(addon);
     }
@@ -319,7 +320,8 @@ impl Wanted {
         self.lock().repositories.get(repository).copied()
     }
 
-    /// A read has finished that started after that request, and the status contains its result.
+    /// Marks a request as fulfilled. Call it once the status contains the result of a read that started after the
+    /// request.
     pub(crate) fn complete_read(&self, repository: &str, request: ReadRequest) {
         let mut state = self.lock();
         if state.repositories.get(repository) == Some(&request) {
@@ -327,22 +329,22 @@ impl Wanted {
         }
     }
 
-    /// The repository was deleted.
+    /// Drops the requests for a deleted repository.
     pub(crate) fn gone(&self, repository: &str) {
         self.lock().repositories.remove(repository);
     }
 
-    /// The hub is about to delete an AddonChart.
+    /// Records that the hub is about to delete an AddonChart.
     pub(crate) fn pruning(&self, chart: &str) {
         self.lock().pruned.insert(chart.to_owned());
     }
 
-    /// The deletion failed.
+    /// Undoes [`Self::pruning`] after a failed deletion.
     pub(crate) fn not_pruned(&self, chart: &str) {
         self.lock().pruned.remove(chart);
     }
 
-    /// An AddonChart was deleted. It is written again, unless the hub deleted it.
+    /// Requests a read to restore a deleted AddonChart, unless the hub deleted it.
     pub(crate) fn chart_gone(&self, chart: &str, repository: &str) {
         let mut state = self.lock();
         if state.pruned.remove(chart) {
@@ -380,7 +382,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wish_stands_until_it_is_met() {
+    fn read_request_stays_pending_until_a_later_read_completes() {
         let queue = Queue::new();
         let wanted = Wanted::new(queue.clone());
         assert_eq!(wanted.pending_read("charts"), None);

@@ -1,5 +1,5 @@
-//! Caches of evictions and disruption budgets. The placement's actor decides about evictions, together with
-//! everything else about the placement (`placement::evict`).
+//! Caches of evictions and disruption budgets. The placement's actor decides about evictions, together with everything
+//! else about the placement (`placement::evictions`).
 
 use std::sync::Arc;
 
@@ -14,21 +14,21 @@ use windlass_cluster::{Cache, CacheOptions, CacheSet, Index};
 
 use super::BY_PLACEMENT;
 
-/// What changes trigger.
+/// Provides the change handlers for evictions and disruption budgets.
 pub trait Triggers {
-    /// For evictions.
+    /// Handles changes of evictions.
     fn eviction(&self) -> OnChange<ClusterResourcePlacementEviction>;
-    /// For disruption budgets.
+    /// Handles changes of disruption budgets.
     fn budget(
         &self,
         evictions: &Cache<ClusterResourcePlacementEviction>,
     ) -> OnChange<ClusterResourcePlacementDisruptionBudget>;
 }
 
-/// See the module. Clones share everything.
+/// The caches of evictions and disruption budgets. Clones share their state.
 #[derive(Clone)]
 pub struct Evictions {
-    /// Evictions.
+    /// The evictions of all placements.
     pub all: Cache<ClusterResourcePlacementEviction>,
     /// Disruption budgets. Each has the name of its placement.
     pub budgets: Cache<ClusterResourcePlacementDisruptionBudget>,

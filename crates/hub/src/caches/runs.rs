@@ -23,15 +23,15 @@ use super::{BY_OVERRIDE, BY_PLACEMENT};
 /// Index of approval requests: their run.
 const BY_RUN: &str = "run";
 
-/// What changes trigger.
+/// Provides the change handlers for update runs and approval requests.
 pub trait Triggers {
-    /// For update runs.
+    /// Handles changes of update runs.
     fn run(&self) -> OnChange<UpdateRun>;
-    /// For approval requests.
+    /// Handles changes of approval requests.
     fn approval_request(&self, runs: &ScopedCache<UpdateRun>) -> OnChange<ApprovalRequest>;
 }
 
-/// See the module. Clones share everything.
+/// The caches of update runs and approval requests. Clones share their state.
 #[derive(Clone)]
 pub struct Runs {
     runs: ScopedCache<UpdateRun>,
@@ -82,11 +82,11 @@ impl Runs {
         runs
     }
 
-    /// Whether no update run is about to roll out another resource snapshot than the one with that index.
+    /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.
     pub(crate) fn leave(&self, placement: &ObjectKey, index: u64) -> bool {
         self.open(placement).iter().all(|run| {
             let status = run.status.as_ref();
-            // A new run does not say yet what it rolls out.
+            // A new run has not yet recorded which snapshot it rolls out.
             let used = status.and_then(|status| status.resource_snapshot_index_used.as_deref());
             used.and_then(|used| used.parse().ok()) == Some(index)
         })
@@ -159,17 +159,17 @@ impl Runs {
             .is_empty()
     }
 
-    /// See `Cache::observe`.
+    /// Puts a run that the hub has written into the cache, without waiting for the watch.
     pub fn observe(&self, run: UpdateRun) {
         self.runs.observe(run);
     }
 
-    /// As [`Self::observe`].
+    /// Like [`Self::observe`], for an approval request.
     pub fn observe_request(&self, request: ApprovalRequest) {
         self.requests.observe(request);
     }
 
-    /// See `Cache::observe_deleted`.
+    /// Removes a deleted approval request from the cache, without waiting for the watch.
     pub fn observe_request_deleted(&self, request: &ApprovalRequest) {
         self.requests.observe_deleted(request);
     }
@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_run_has_brought() {
+    fn run_snapshots_include_the_target_once_a_cluster_starts() {
         let cluster = |conditions: serde_json::Value| {
             json!({"clusterName": "east", "conditions": conditions,
                 "previous": {"resourceSnapshotName": "web-2-snapshot"}})

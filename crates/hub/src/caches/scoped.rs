@@ -50,7 +50,7 @@ fn parse_key(text: String) -> ObjectKey {
     }
 }
 
-/// See the module. Clones share the caches.
+/// One cache for the cluster-scoped kind and one for the namespaced kind. Clones share the caches.
 pub struct ScopedCache<K> {
     cluster: Cache<K>,
     namespaced: Cache<K>,
@@ -103,7 +103,7 @@ impl<K: Scoped> ScopedCache<K> {
         }
     }
 
-    /// The object of that key.
+    /// Returns the object with this key. The key's namespace selects the scope.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
         self.of(key).get(key)
@@ -125,14 +125,14 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
-    /// See [`Cache::keys_by_index`].
+    /// Like [`Cache::keys_by_index`], for both scopes.
     pub(crate) fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
         let mut all = self.cluster.keys_by_index(index, value);
         all.extend(self.namespaced.keys_by_index(index, value));
         all
     }
 
-    /// See [`Cache::index_value`].
+    /// Like [`Cache::index_value`], in the scope of `key`.
     pub(crate) fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
         self.of(key).index_value(key, index)
     }
@@ -163,7 +163,7 @@ impl<K: Scoped> ScopedCache<K> {
         self.of(key).by_index(index, &key.to_string())
     }
 
-    /// See [`Cache::unreadable`].
+    /// The objects of both scopes that exist but can't be decoded ([`Cache::unreadable`]).
     #[must_use]
     pub fn unreadable(&self) -> Vec<Unreadable> {
         let mut all = self.cluster.unreadable();
@@ -171,12 +171,12 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
-    /// See [`Cache::observe`].
+    /// Calls [`Cache::observe`] on the cache of the object's scope.
     pub fn observe(&self, object: K) {
         self.of(&ObjectKey::of(&object)).observe(object);
     }
 
-    /// See [`Cache::observe_deleted`].
+    /// Calls [`Cache::observe_deleted`] on the cache of the object's scope.
     pub fn observe_deleted(&self, object: &K) {
         self.of(&ObjectKey::of(object)).observe_deleted(object);
     }

@@ -25,28 +25,28 @@ pub const BYPASS_ROLE: &str = "windlass-guard-rails-bypass";
 /// Heartbeats of an agent, by the hub's clock.
 pub type Heartbeats = Heartbeat<Option<Time>>;
 
-/// What changes trigger.
+/// Provides the change handlers for the caches of clusters in pull mode.
 pub trait Triggers {
-    /// For Works.
+    /// Handles changes of Works.
     fn work(&self) -> OnChange<WorkMeta>;
-    /// For InternalMemberClusters, which contain the agents' reports.
+    /// Handles changes of InternalMemberClusters, which contain the agents' reports.
     fn agent(&self) -> OnChange<InternalMemberCluster>;
-    /// For objects that the hub has created in a member's namespace, and for the namespace itself.
+    /// Handles changes of a member's namespace, and of the objects that the hub created in it.
     fn prepared<K: Resource + 'static>(
         &self,
         namespace: impl Fn(&K) -> String + Send + Sync + 'static,
     ) -> OnChange<K>;
-    /// For the ClusterRole of the guard rails.
+    /// Handles changes of the ClusterRole of the guard rails.
     fn guard_rails(
         &self,
         namespaces: &Cache<PartialObjectMeta<Namespace>>,
     ) -> OnChange<PartialObjectMeta<ClusterRole>>;
 }
 
-/// See the module. Clones share everything.
+/// The caches that the hub needs for clusters in pull mode. Clones share their state.
 #[derive(Clone)]
 pub struct PullCaches {
-    /// Works, trimmed.
+    /// The Works, reduced to their metadata and the problems in their statuses.
     pub works: Cache<WorkMeta>,
     /// The instructions for agents, and their reports.
     pub internal: Cache<InternalMemberCluster>,
@@ -152,7 +152,7 @@ impl PullCaches {
             .unwrap_or_default()
     }
 
-    /// Earlier heartbeats of a cluster's agent no longer count.
+    /// Discards the recorded heartbeats of a cluster's agent.
     pub fn forget(&self, cluster: &str) {
         self.last_heartbeat.remove(cluster);
     }
@@ -214,7 +214,7 @@ fn heartbeat(agent: &InternalMemberCluster) -> Option<Time> {
     agent.last_received_heartbeat.clone()
 }
 
-/// For objects that the hub has created in a member's namespace.
+/// Cache options for a kind that the hub creates for members.
 fn of_cluster<K: Resource + 'static>(
     triggers: &impl Triggers,
     namespace: impl Fn(&K) -> String + Send + Sync + 'static,

@@ -33,8 +33,8 @@ impl Delivery {
         Ok(again)
     }
 
-    /// As [`Self::write_status`], while an agent has not answered. The status stays in memory ([`crate::awaited`]) if
-    /// it only says that.
+    /// Like [`Self::write_status`], while an agent has not answered. A status that only reports this wait stays in
+    /// memory ([`crate::awaited`]).
     pub(super) async fn await_status(
         &self,
         binding: &Binding,
@@ -112,7 +112,7 @@ impl Delivery {
     fn until(&self, binding: &Binding, wake: Wake, now: Timestamp) -> Option<Duration> {
         match wake {
             Wake::Event => None,
-            // A little longer, so that the time has passed by then.
+            // Add a margin, so that the deadline has passed at the next check.
             Wake::At(at) => Some(at.duration_since(now).unsigned_abs() + Duration::from_millis(10)),
             Wake::WhenHeard => {
                 self.members

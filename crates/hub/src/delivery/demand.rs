@@ -36,7 +36,7 @@ pub(super) enum Occasion {
     Removal(Cause),
 }
 
-/// See the module.
+/// Finds out which placements want an object on one cluster, in the three steps above.
 pub(super) struct FleetDemand {
     delivery: Arc<Delivery>,
     binding: Arc<Binding>,
@@ -124,7 +124,8 @@ impl FleetDemand {
         Ok(last.listed.is_kept)
     }
 
-    /// A new UID alone is no replacement: a restore or a move gives one to every object.
+    /// Whether the object on the hub has different content. A new UID alone is not a replacement, because a restore or
+    /// a move gives every object a new UID.
     async fn has_other_content(&self, id: &ManifestId, source_uid: &str) -> Option<bool> {
         let (contents, Occasion::Version(content)) = (&self.delivery.contents, &self.occasion)
         else {

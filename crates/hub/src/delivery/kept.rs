@@ -1,6 +1,5 @@
-//! What stays on a cluster because the hub has no proof that somebody wants it changed or removed: a version that
-//! this hub does not know (see `windlass_render::revision`), and the objects of a binding that was deleted by
-//! mistake.
+//! Handles what stays on a cluster because the hub has no proof that a user wants it changed or removed: a version that
+//! this hub does not know (see `windlass_render::revision`), and the objects of a binding that was deleted by mistake.
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;

@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_removes_what_was_placed() {
+    fn remover_depends_on_delivery_mode_and_agent_state() {
         let (push, pull) = (Some(Mode::Push), Some(Mode::Pull));
         let settled = State {
             now: Mode::Pull,

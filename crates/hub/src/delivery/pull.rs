@@ -1,4 +1,5 @@
-//! Delivery to clusters with an agent. Only the way to the cluster differs; the binding's status has the same form.
+//! Delivery to clusters with an agent. Only the transport differs from push mode; the binding's status has the same
+//! form.
 
 use std::sync::Arc;
 
@@ -173,7 +174,7 @@ impl Delivery {
     }
 }
 
-/// What a working agent still has to do.
+/// Describes the Works that a running agent still has to process.
 fn agent_works(cluster: &str, works: &[String]) -> String {
     match works {
         [] => format!("waiting for the agent of cluster {cluster} to release the resources"),
@@ -210,7 +211,7 @@ fn desired(
     }
 }
 
-/// The result for these manifests.
+/// Builds the outcomes for manifests that can't be delivered.
 fn refused(manifests: &[Arc<Manifest>]) -> Vec<ManifestOutcome> {
     let refused = manifests.iter().filter(|manifest| is_refused(manifest));
     let outcome = |manifest: &Arc<Manifest>| ManifestOutcome {

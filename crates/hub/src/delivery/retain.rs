@@ -27,7 +27,7 @@ use crate::pull::left::Left;
 
 /// When to decide again about an object that another placement wants, or may want.
 const AGAIN: Duration = Duration::from_secs(60);
-/// The same, while a placement has not decided.
+/// Like [`AGAIN`], while a placement has not decided yet.
 const SOON: Duration = Duration::from_secs(5);
 
 /// The verdicts about dropped manifests.
@@ -36,11 +36,11 @@ pub(super) struct Verdicts {
     pub permits: Vec<Permit>,
     /// The manifests that must not be dropped.
     pub staying: Vec<Arc<Manifest>>,
-    /// Those of them that stay for good, without a placement.
+    /// The subset that stays permanently, without a placement.
     pub kept: Vec<ManifestId>,
     /// Why some of them stay only for now.
     pub holds: Vec<(ManifestId, Hold)>,
-    /// Those that stay for good or for long, with the reason.
+    /// The manifests that stay permanently or for a long time, with the reason.
     pub leftovers: Vec<(ManifestId, String)>,
     /// When to decide again even if nothing changes.
     pub retry: Option<Duration>,

@@ -15,7 +15,7 @@ use windlass_status::defaults::EffectiveApply;
 use super::{Delivery, parent};
 
 impl Delivery {
-    /// Lets a status about a version that was not sent name the one that the cluster records.
+    /// For a status about a version that was not sent, sets the version that the cluster has recorded.
     pub(super) fn note_running(&self, binding: &Binding, status: &mut BindingStatus) {
         let conditions = status.conditions.as_deref().unwrap_or_default();
         let is_left_alone = !is_true(conditions, Stage::WorkSynchronized.as_str())
@@ -27,8 +27,8 @@ impl Delivery {
         }
     }
 
-    /// Only a snapshot that the hub has counts: new snapshots get higher indexes than those in statuses, and an unknown
-    /// version would then pass for an old one.
+    /// The snapshot index that the cluster has recorded, if the hub has that snapshot. New snapshots get higher indexes
+    /// than those in statuses, so an unknown version would otherwise look like an old one.
     fn recorded_index(&self, binding: &Binding) -> Option<u64> {
         let (placement, cluster) = (parent(binding), &binding.spec.target_cluster);
         let uid = self.world.placements.get(&placement)?.uid()?;

@@ -41,9 +41,8 @@ mod tests {
 
     use super::*;
 
-    /// What is written, depending on whether the server accepts the status with and without the lists.
     #[tokio::test]
-    async fn a_status_that_is_refused_is_tried_once_without_lists() {
+    async fn rejected_status_is_retried_once_without_lists() {
         let condition = |type_: &str, message: &str| {
             json!({"type": type_, "status": "False", "reason": "R", "message": message,
                    "lastTransitionTime": "2026-01-01T00:00:00Z"})

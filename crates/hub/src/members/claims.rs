@@ -58,7 +58,7 @@ impl Members {
             }
             clock::sleep(clock::jitter(RETRY, 0.2)).await;
         };
-        // Once per process.
+        // The identity is set only once per process.
         drop(self.identity.set((uid, seat)));
     }
 
@@ -132,7 +132,7 @@ impl Members {
     }
 
     /// Runs before the hub's rights on a leaving cluster are removed: checks whether another hub manages it, and
-    /// whether the placed objects are as promised. Returns the updated cluster.
+    /// whether the placed objects still exist without an owner. Returns the updated cluster.
     pub(super) async fn take_stock(
         &self,
         cluster: &MemberCluster,
@@ -251,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_lost_until_it_is_given_back() {
+    fn cluster_claimed_by_another_hub_stays_lost_until_reclaimed() {
         let now = Timestamp::UNIX_EPOCH;
         let mut cluster = MemberCluster::default();
         let theirs = Elsewhere {
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_as_promised_is_named() {
+    fn released_condition_names_objects_that_were_not_kept() {
         let reported = |number, broken: &[&str]| {
             let kept = Kept {
                 number,

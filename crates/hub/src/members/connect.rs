@@ -105,8 +105,8 @@ impl Members {
         Ok(Connected::Now)
     }
 
-    /// Whether credentials are for another cluster than the MemberCluster. `join --replace` changes both, and neither
-    /// cluster must get what the labels of the other one select.
+    /// Whether the credentials belong to a different cluster than the MemberCluster does. `join --replace` changes
+    /// both, and neither cluster must get what the labels of the other one select.
     pub(super) fn is_another(&self, name: &str, credentials_for: Option<&String>) -> bool {
         let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
         let recorded = cluster

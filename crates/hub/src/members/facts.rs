@@ -134,14 +134,14 @@ mod tests {
     use crate::heartbeat::KnownSince;
 
     #[test]
-    fn a_new_certificate_authority_needs_another_join() {
+    fn unknown_issuer_error_suggests_joining_again() {
         let reported = "client error (Connect): invalid peer certificate: UnknownIssuer";
         assert!(next_step(reported, "east").contains("windlass join east"));
         assert_eq!(next_step("connection refused", "east"), "");
     }
 
     #[test]
-    fn heartbeats_of_a_fleet_come_one_by_one_after_a_restart() {
+    fn heartbeat_writes_are_spread_out_after_a_restart() {
         let every = Duration::from_secs(60);
         for _ in 0..1000 {
             let known = KnownSince::now();

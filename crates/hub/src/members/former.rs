@@ -30,7 +30,7 @@ pub struct Former {
     pub identity: Identity,
     /// Its labels, except for the one with its name.
     pub labels: BTreeMap<String, String>,
-    /// Its taints.
+    /// The taints in its spec.
     pub taints: Vec<Taint>,
 }
 
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_new_member_cluster_sets_wins() {
+    fn restored_labels_and_taints_do_not_replace_new_ones() {
         let old = json!({"labels": {"env": "prod", "zone": "a", labels::MEMBER_NAME: "east"}});
         let former = Former::of(&cluster(&old, "u", &[("gpu", "1"), ("team", "x")]));
         let mut new = cluster(&json!({"labels": {"zone": "b"}}), "u", &[("gpu", "2")]);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn another_cluster_of_the_same_name_gets_nothing() {
+    fn former_record_matches_by_cluster_uid_or_else_identity() {
         let known = |uid: &str| json!({"annotations": {labels::CLUSTER_UID: uid}});
         let former = Former::of(&cluster(&known("a"), "u", &[]));
         for (metadata, user, expected) in [

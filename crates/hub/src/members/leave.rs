@@ -35,9 +35,9 @@ const NAMED: usize = 10;
 /// What happens to a cluster after the hub's rights there are removed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum After {
-    /// It leaves, and must not be delayed for long.
+    /// The cluster leaves, which must not be delayed for long.
     Leaves,
-    /// It stays. Leftover rights would be rights that nobody knows of.
+    /// The cluster stays. Nobody would know about rights that were left behind.
     Stays,
 }
 
@@ -55,7 +55,7 @@ pub(super) enum Revoked {
 /// The progress of removing the hub's own rights from a cluster.
 #[derive(Clone, Copy)]
 pub(super) enum Revocation {
-    /// The hub has tried since then. `agreed`: the cluster has accepted the request.
+    /// The hub has been trying since `since`. `agreed`: the cluster has accepted the request.
     Asked {
         since: Instant,
         agreed: bool,
@@ -152,7 +152,8 @@ impl Members {
         self.mark_rights(cluster, ASKED).await
     }
 
-    /// Records a rejection, so that the hub does not take another one after a restart for removed rights.
+    /// Records a rejection, so that after a restart the hub does not mistake the next one for proof that its rights are
+    /// removed.
     pub(super) async fn note_refusal(
         &self,
         cluster: &MemberCluster,
@@ -201,7 +202,7 @@ impl Members {
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         if self.is_lost(cluster, problem.is_some()) {
-            // The message comes first: after it, delivery releases the bindings, and there would be less to list.
+            // Report first: afterwards delivery releases the bindings, and the message could no longer list them.
             if !self.has_given_up(&name) {
                 self.give_up(cluster, "Leaving without the cluster", bindings)
                     .await?;
@@ -461,7 +462,7 @@ pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
     format!("{noun} {}", text::some_of(names, NAMED))
 }
 
-/// Names of which one belongs to a placement's AppliedWork.
+/// The names that a placement's AppliedWork may have.
 fn possible_names(parent: &Parent) -> Vec<String> {
     match parent.rival {
         // Only the cluster shows which placement was first.
@@ -489,7 +490,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hub_tries_longer_to_lose_its_rights_on_a_cluster_that_stays() {
+    fn revocation_timeout_is_longer_for_a_cluster_that_stays() {
         let policy = |wait| MemberPolicy {
             unhealthy_threshold: Duration::from_secs(60),
             force_delete_wait: Duration::from_secs(wait),
@@ -505,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_means_that_the_rights_are_gone_once_the_cluster_has_agreed() {
+    fn rejection_proves_revocation_only_after_the_cluster_agreed() {
         for (about, agreed, connected, secret, expected) in [
             ("never asked", false, true, true, false),
             ("never asked, no way to", false, false, false, false),
@@ -518,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn two_placements_of_one_name_have_two_names_on_a_cluster() {
+    fn name_collision_gives_two_possible_applied_work_names() {
         let named = |rival| {
             let placement = ObjectKey::namespaced("web", "x");
             possible_names(&works::parent(placement, |_| rival)).join("")

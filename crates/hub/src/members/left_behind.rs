@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn works_and_objects_are_named() {
+    fn list_names_applied_works_and_their_objects() {
         assert_eq!(
             list(&[left("web", 2), left("app", 1), left("gone", 0)]),
             "AppliedWork app-work of placement app with Namespace web; \
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn of_an_agent_every_work_is_named_and_of_an_envelope_the_content() {
+    fn entry_lists_all_agent_works_and_mentions_envelope_content() {
         let mut live = placement(1);
         let envelope = json!({ "group": "placement.kubernetes-fleet.io", "version": "v1beta1",
             "kind": "ResourceEnvelope", "name": "inside", "namespace": "web" });
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_fits_into_a_condition() {
+    fn long_list_is_truncated_to_fit_a_condition() {
         let all: Vec<LeftBehind> = (0..1000).map(|n| left(&format!("p{n:04}"), 20)).collect();
         let text = list(&all);
         assert!(text.len() < LONGEST + 100, "{}", text.len());

@@ -50,7 +50,7 @@ use crate::worker::Next;
 
 /// Condition of a cluster that changes its mode. The message reports what the change waits for.
 pub const MIGRATING: &str = "Migrating";
-/// Its reason after the change if something of the old mode is left on the cluster.
+/// Reason of [`MIGRATING`] after the change, if something of the old mode is left on the cluster.
 const LEFT_BEHIND: &str = "MemberClusterLeftBehind";
 /// How often a cluster that changes its mode is reconciled.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -176,7 +176,7 @@ impl Members {
     pub(super) async fn await_push(&self, cluster: &Arc<MemberCluster>) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         let stated = self.is_leave_requested(&name);
-        // A silent agent delivers nothing that could continue.
+        // Don't wait if the agent is silent, because it delivers nothing anyway.
         if let Some(left) = self.refused(&name)
             && !stated
             && !self.is_silent(&name)
@@ -490,7 +490,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn works_are_kept_until_the_hub_has_what_was_in_them() {
+    fn works_are_kept_until_the_hub_takes_over_their_objects() {
         let binding = |deleted: bool| {
             let mut binding = Binding::default();
             let now = windlass_api::Time(clock::now());
@@ -510,7 +510,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_placement_suffers_from_is_named() {
+    fn message_lists_placements_and_the_first_known_problem() {
         let bad = Some("no such path");
         for (left, expected) in [
             (vec![], None),
@@ -530,7 +530,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_mode_that_was_called_off_is_not_said_to_go_on() {
+    fn cancelled_migration_removes_the_migrating_condition() {
         for (status, goes) in [(None, false), (Some("True"), true), (Some("False"), false)] {
             let mut list = vec![
                 json!({ "type": "Joined", "status": "True", "reason": "R", "message": "",
@@ -552,7 +552,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hub_keeps_its_rights_until_an_agent_has_everything() {
+    fn hub_keeps_its_rights_until_the_agent_reports_all_placements() {
         let joins = Some("an agent to join");
         for (joined, left, problem, expected) in [
             (None, None, None, joins),

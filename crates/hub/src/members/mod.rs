@@ -67,7 +67,7 @@ pub struct MemberPolicy {
     pub profiles: bool,
 }
 
-/// See the module. Clones share everything.
+/// The controller of MemberClusters, which also owns the connections to them. Clones share their state.
 #[derive(Clone)]
 pub struct Members {
     world: World,
@@ -131,7 +131,7 @@ struct Liveness {
 }
 
 impl Members {
-    /// Connects the parts; nothing runs yet.
+    /// Creates the controller without starting it.
     ///
     /// # Errors
     /// A metric of the same name is already registered.
@@ -181,7 +181,7 @@ impl Members {
         })
     }
 
-    /// Works until the queue is closed.
+    /// Reconciles clusters until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.clusters.clone();
         let this = &self;
@@ -191,8 +191,8 @@ impl Members {
         .await;
     }
 
-    /// The engine of a connected cluster. None while the cluster does not answer: whatever waits for it is woken when
-    /// it does.
+    /// The engine of a connected cluster. Returns `None` while the cluster does not answer; its bindings and placements
+    /// are woken when it does.
     #[must_use]
     pub fn get(&self, cluster: &str) -> Option<Arc<Member>> {
         let connection = self.connections.get(cluster)?;
@@ -351,7 +351,7 @@ impl Members {
     /// Removes the metrics of a cluster that has left.
     fn forget_series(&self, name: &str) {
         self.requests.forget(name);
-        // An error means that the series no longer exists, which is what is wanted.
+        // An error only means that the series is already gone.
         drop(self.healthy.remove_label_values(&[name]));
         drop(self.claimed.remove_label_values(&[name]));
         self.elsewhere.remove(name);

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn health_as_the_table_says() {
+    fn profile_health_follows_agent_report_and_heartbeat() {
         for (agents, silent, status, reason) in [
             (json!([]), false, "Unknown", "MemberAgentReportedNoStatus"),
             (json!([]), true, "Unknown", "MemberAgentReportedNoStatus"),
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_is_written_once() {
+    fn up_to_date_profile_is_not_written_again() {
         let properties =
             json!({ VERSION: "v1.36.3", ENTRYPOINT: "https://a:6443", CA_DATA: "-----BEGIN" });
         let known = [condition("Joined", "True"), condition(COLLECTED, "True")];
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_put_into_a_profile_stays() {
+    fn profile_update_keeps_fields_set_by_others() {
         let joined = cluster(
             &[condition(COLLECTED, "True")],
             &agent(Some("True")),
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_collected_is_not_shown() {
+    fn profile_omits_properties_if_their_collection_failed() {
         let cluster = cluster(
             &[condition(COLLECTED, "False")],
             &agent(Some("True")),

@@ -25,7 +25,7 @@ const RETRY: Duration = Duration::from_secs(15);
 
 type Crd = PartialObjectMeta<CustomResourceDefinition>;
 
-/// See the module. Clones share everything.
+/// Keeps the ClusterProfile of each member up to date. Clones share their state.
 #[derive(Clone)]
 pub struct Profiles {
     world: World,

@@ -18,7 +18,7 @@ use windlass_status::conditions::{NewCondition, find, set};
 
 use super::usage::Usage;
 
-/// For this long a hub can be off, or its backup can be old, and still reach its members.
+/// How long a hub can be off, or how old its backup can be, and still reach its members.
 const MONTH: SignedDuration = SignedDuration::from_hours(30 * 24);
 /// Condition of a cluster that is leaving, and its reason.
 const NOT_READY: (&str, &str) = ("ReadyToJoin", "MemberClusterNotReadyToJoin");
@@ -45,7 +45,7 @@ pub enum Credentials {
 /// The address of a cluster's API server, as the hub uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Endpoint {
-    /// URL.
+    /// The URL of the API server.
     pub server: String,
     /// Certificates of its CA, in PEM.
     pub ca: Option<String>,
@@ -87,9 +87,9 @@ pub struct Facts {
     pub problem: String,
     /// When it last sent a sign of life.
     pub last_contact: Option<Timestamp>,
-    /// Its credentials.
+    /// The state of the hub's credentials for the cluster.
     pub credentials: Credentials,
-    /// Where it is.
+    /// The address of its API server.
     pub endpoint: Option<Endpoint>,
     /// Whether the remaining facts could be read.
     pub collection: Collection,
@@ -391,7 +391,7 @@ pub fn leaving(
     (next != previous).then_some(next)
 }
 
-/// The status that reports what the leaving of a cluster waits for. A report about leftovers on it stays.
+/// The status that reports what a leaving cluster waits for. It keeps an existing report about leftovers.
 #[must_use]
 pub fn leaving_waits(
     cluster: &MemberCluster,

@@ -37,7 +37,7 @@ fn cluster(status: Option<MemberClusterStatus>) -> MemberCluster {
 }
 
 #[test]
-fn what_a_leaving_waits_for_does_not_hide_what_is_left_behind() {
+fn wait_message_of_a_leaving_cluster_keeps_the_leftovers_report() {
     let message = |status: &MemberClusterStatus, type_: &str| {
         let list = status.conditions.as_deref().unwrap();
         find(list, type_).unwrap().message.clone()
@@ -62,7 +62,7 @@ fn what_a_leaving_waits_for_does_not_hide_what_is_left_behind() {
 }
 
 #[test]
-fn a_quiet_cluster_is_written_once_per_heartbeat() {
+fn unchanged_cluster_status_is_written_once_per_heartbeat_interval() {
     let first = desired(&cluster(None), &facts(), at(100)).unwrap();
     let known = cluster(Some(first));
     assert!(is_healthy(&known));
@@ -114,7 +114,7 @@ fn a_silent_cluster_becomes_unhealthy_and_says_why() {
 }
 
 #[test]
-fn properties_are_those_that_an_agent_would_report() {
+fn push_cluster_reports_the_same_properties_as_an_agent() {
     let status = desired(&cluster(None), &facts(), at(100)).unwrap();
     let properties: BTreeMap<String, String> = status
         .properties
@@ -154,7 +154,7 @@ fn properties_are_those_that_an_agent_would_report() {
 }
 
 #[test]
-fn an_endpoint_is_read_off_a_kubeconfig() {
+fn endpoint_is_read_from_the_kubeconfig() {
     let read = |cluster: &str| {
         let text = format!("{{clusters: [{{name: c, cluster: {cluster}}}]}}");
         Endpoint::of(&Kubeconfig::from_yaml(&text).unwrap())
@@ -174,7 +174,7 @@ fn an_endpoint_is_read_off_a_kubeconfig() {
 }
 
 #[test]
-fn nothing_is_said_of_health_before_it_is_known() {
+fn healthy_condition_is_absent_until_health_is_known() {
     let unknown = Facts {
         healthy: None,
         last_contact: None,

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantities() {
+    fn quantities_are_parsed_and_formatted_in_thousandths() {
         for (text, expected) in [
             ("8", Some(8000)),
             ("250m", Some(250)),
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn small_moves_are_noise() {
+    fn usage_changes_up_to_five_percent_are_ignored() {
         let written = BTreeMap::from([("cpu".to_owned(), Quantity("10".into()))]);
         let now = |amount: i128| BTreeMap::from([("cpu".to_owned(), amount)]);
         assert!(!moved(Some(&written), &now(9500)));

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_add_up_like_whole_objects() {
+    fn partly_decoded_nodes_and_pods_give_the_same_usage() {
         let amounts = |cpu| json!({"cpu": cpu, "memory": "1Ki", "pods": "110"});
         let nodes = json!([
             {"metadata": {"name": "new"}, "spec": {"unschedulable": true}},

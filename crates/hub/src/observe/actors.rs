@@ -141,14 +141,14 @@ pub fn register(registry: &Registry) -> Result<(), prometheus::Error> {
     registry.register(Box::new(actors.rollouts.clone()))
 }
 
-/// Resources were kept on a cluster, for that reason.
+/// Counts that resources were kept on a cluster for `reason`.
 pub fn kept(reason: &str) {
     if let Ok(actors) = &*ACTORS {
         actors.kept.with_label_values(&[reason]).inc();
     }
 }
 
-/// A reconcile has finished.
+/// Records the duration and the result of a reconcile.
 pub fn reconciled(actor: &str, took: Duration, has_failed: bool) {
     let Ok(actors) = &*ACTORS else { return };
     actors
@@ -161,28 +161,28 @@ pub fn reconciled(actor: &str, took: Duration, has_failed: bool) {
     }
 }
 
-/// A write was not necessary.
+/// Counts a write that was skipped as unnecessary.
 pub fn skipped(what: Skipped) {
     if let Ok(actors) = &*ACTORS {
         actors.skipped.with_label_values(&[what.as_str()]).inc();
     }
 }
 
-/// The selectors of a placement are evaluated.
+/// Counts an evaluation of a placement's selectors.
 pub fn selects() {
     if let Ok(actors) = &*ACTORS {
         actors.selections.inc();
     }
 }
 
-/// The status of a placement is computed from its bindings.
+/// Counts a computation of a placement's status from its bindings.
 pub fn rolled_up() {
     if let Ok(actors) = &*ACTORS {
         actors.roll_ups.inc();
     }
 }
 
-/// A rollout is complete.
+/// Records the duration of a completed rollout.
 pub fn rolled_out(took: Duration) {
     if let Ok(actors) = &*ACTORS {
         actors.rollouts.observe(took.as_secs_f64());

@@ -13,7 +13,7 @@ use windlass_api::{Condition, Time};
 use windlass_cluster::Change;
 use windlass_status::conditions::is_true;
 
-/// Records the state of repositories and Addons. Clones share everything.
+/// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
 pub struct AddonObserver(Arc<Mutex<Known>>);
 
@@ -44,7 +44,7 @@ impl AddonObserver {
         Ok(this)
     }
 
-    /// A repository has changed.
+    /// Updates the metrics of a repository that has changed.
     pub fn repository(&self, change: &Change<AddonRepository>) {
         let name = change.key.name.clone();
         let Some(new) = &change.new else {
@@ -64,7 +64,7 @@ impl AddonObserver {
         self.lock().repositories.insert(name, facts);
     }
 
-    /// An Addon has changed.
+    /// Updates the metrics of an Addon that has changed.
     pub fn addon(&self, change: &Change<Addon>) {
         let name = change.key.name.clone();
         let mut known = self.lock();

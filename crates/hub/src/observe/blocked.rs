@@ -21,7 +21,7 @@ struct Reported {
     announced: BTreeSet<Cause>,
 }
 
-/// Clones share everything. Only the leader reconciles, so a standby has no series.
+/// Reports blocked rollouts. Clones share their state. Only the leader reconciles, so a standby has no series.
 #[derive(Clone)]
 pub struct Blocked {
     clusters: IntGaugeVec,
@@ -54,7 +54,7 @@ impl Blocked {
             announced: summary.blocking().collect(),
         };
         let before = self.replace(&ObjectKey::of(old), Some(now));
-        // A hub that has just started finds what an earlier one has announced.
+        // After a restart, don't repeat the event that the previous process sent.
         if before.is_none() && old.status.as_ref() == Some(new) {
             return None;
         }

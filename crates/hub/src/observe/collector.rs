@@ -19,7 +19,7 @@ pub const FAILING_SERIES: usize = 500;
 /// Number of the newest indexes of a placement that have their own series.
 pub const INDEXES: usize = 5;
 
-/// See the module.
+/// The Prometheus collector for the metrics of placements, clusters and queues.
 pub struct FleetCollector {
     tally: Arc<Mutex<Tally>>,
     leads: Arc<AtomicBool>,

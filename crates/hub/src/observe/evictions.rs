@@ -72,7 +72,7 @@ impl State {
 /// State of each eviction, and when it was created, in Unix seconds.
 type Known = BTreeMap<String, (State, i64)>;
 
-/// See the module. Clones share everything.
+/// The state and creation time of every eviction. Clones share their state.
 #[derive(Clone, Default)]
 pub struct EvictionTally(Arc<Mutex<Known>>);
 
@@ -177,10 +177,10 @@ mod tests {
     }
 
     #[test]
-    fn evictions_are_counted_by_state_and_go_with_their_objects() {
+    fn evictions_are_counted_by_state_until_deleted() {
         let (tally, leads) = (EvictionTally::default(), Arc::new(AtomicBool::new(false)));
         let collector = EvictionCollector::new(tally.clone(), Arc::clone(&leads)).unwrap();
-        // By label, then the oldest.
+        // Returns the counts, sorted by label, and then the creation time of the oldest open eviction.
         let shown = || -> Vec<i64> {
             let families = collector.collect();
             let mut metrics: Vec<_> = families.iter().flat_map(MetricFamily::get_metric).collect();

@@ -55,7 +55,7 @@ use crate::queues::Queues;
 /// The reporting controller in the hub's events.
 pub const REPORTER: &str = "windlass.dev/hub";
 
-/// Records changes and reports them. Clones share everything.
+/// Records changes and reports them. Clones share their state.
 #[derive(Clone)]
 pub struct Observer {
     tally: Arc<Mutex<Tally>>,
@@ -110,7 +110,7 @@ impl Observer {
         self.leads.store(true, Ordering::Relaxed);
     }
 
-    /// A placement has changed.
+    /// Updates the metrics after a placement has changed.
     pub fn placement_changed(&self, change: &Change<Placement>) {
         let name = change.key.to_string();
         let mut tally = self.lock();
@@ -129,31 +129,31 @@ impl Observer {
         }
     }
 
-    /// A binding has changed.
+    /// Updates the metrics after a binding has changed.
     pub fn binding_changed(&self, change: &Change<Binding>) {
         let new = change.new.as_deref().and_then(Summary::of);
         self.lock().binding(&change.key.to_string(), new);
     }
 
-    /// A member cluster has changed.
+    /// Updates the metrics after a member cluster has changed.
     pub fn cluster_changed(&self, change: &Change<MemberCluster>) {
         self.lock().cluster(&change.key.name, change.new.is_some());
     }
 
-    /// An eviction has changed.
+    /// Updates the metrics after an eviction has changed.
     pub fn eviction_changed(&self, change: &Change<ClusterResourcePlacementEviction>) {
         self.evictions
             .eviction(&change.key.name, change.new.as_deref());
     }
 
-    /// The status of an eviction was replaced after this decision.
+    /// Reports the decision that the hub has just written to an eviction's status.
     pub fn eviction_status_changed(
         &self,
         old: &ClusterResourcePlacementEviction,
         new: &ClusterResourcePlacementEviction,
         verdict: &Verdict,
     ) {
-        // Recording the binding to delete is not reported, and neither are changed numbers of a waiting eviction.
+        // Don't report the write that only records the binding to delete, or new numbers in a waiting eviction.
         let noted = matches!(verdict.outcome, Outcome::Evict(_));
         if noted || State::of(old) == State::of(new) && State::of(new) == State::Waiting {
             return;
@@ -173,7 +173,7 @@ impl Observer {
         self.record_event(new, transition);
     }
 
-    /// The status of the given placement was replaced.
+    /// Reports the transitions from a placement's old status to its new one.
     pub fn placement_status(&self, old: &Placement, new: Option<&PlacementStatus>) {
         let Some(new) = new else { return };
         for transition in of_placement(Scope::of(old), old.status.as_ref(), new) {
@@ -181,7 +181,7 @@ impl Observer {
         }
     }
 
-    /// The given placement now has this status, which has this summary.
+    /// Reports what blocks a placement's rollout, from the summary of its new status.
     pub(crate) fn rollout(
         &self,
         old: &Placement,
@@ -193,12 +193,12 @@ impl Observer {
         }
     }
 
-    /// A placement is being deleted, or was deleted.
+    /// Stops reporting on the rollout of a placement that is being deleted or is gone.
     pub(crate) fn rollout_ended(&self, placement: &ObjectKey) {
         self.blocked.forget(placement);
     }
 
-    /// The status of the given member cluster was replaced.
+    /// Reports the transitions from a member cluster's old status to its new one.
     pub fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
         let Some(new) = new else { return };
         for transition in of_member(old.status.as_ref(), new) {
@@ -210,7 +210,8 @@ impl Observer {
         }
     }
 
-    /// When a whole fleet joins, an event per cluster would add a sixth to the writes. The log has every join.
+    /// Limits the events about joins. When a whole fleet joins, an event per cluster would add a sixth to the writes.
+    /// The log has every join.
     fn has_room_for_join(&self) -> bool {
         let (mut joins, now) = (self.joins.lock(), clock::monotonic());
         joins.retain(|at| now.saturating_duration_since(*at) < Duration::from_secs(60));
@@ -219,12 +220,12 @@ impl Observer {
         has_room
     }
 
-    /// An update run has changed.
+    /// Updates the metrics after an update run has changed.
     pub fn run_changed(&self, change: &Change<UpdateRun>) {
         self.runs.changed(change);
     }
 
-    /// The status of the given update run was replaced.
+    /// Reports the transitions from an update run's old status to its new one.
     pub fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let Some(new) = new else { return };
         self.runs.written(old.status.as_ref(), new);
@@ -233,12 +234,12 @@ impl Observer {
         }
     }
 
-    /// An add-on repository has changed.
+    /// Updates the metrics after an add-on repository has changed.
     pub fn repository_changed(&self, change: &Change<AddonRepository>) {
         self.addons.repository(change);
     }
 
-    /// The status of the given add-on repository was replaced.
+    /// Reports the transitions from an add-on repository's old status to its new one.
     pub fn repository_status(&self, old: &AddonRepository, new: &RepositoryStatus) {
         let before = old
             .status
@@ -250,12 +251,12 @@ impl Observer {
         }
     }
 
-    /// An Addon has changed.
+    /// Updates the metrics after an Addon has changed.
     pub fn addon_changed(&self, change: &Change<Addon>) {
         self.addons.addon(change);
     }
 
-    /// The status of the given Addon was replaced.
+    /// Reports the transitions from an Addon's old status to its new one.
     pub fn addon_status(&self, old: &Addon, new: &AddonStatus) {
         fn parts(status: &AddonStatus) -> (&[Condition], Option<&str>) {
             (
@@ -269,8 +270,8 @@ impl Observer {
         }
     }
 
-    /// Resources stay on a binding's cluster, because the hub has no record that somebody wants them changed or
-    /// removed.
+    /// Reports that resources stay on a binding's cluster, because the hub has no record that somebody wants them
+    /// changed or removed.
     pub fn kept(&self, binding: &Binding, reason: &str, note: &str) {
         actors::kept(reason);
         let transition = Transition {
@@ -284,7 +285,8 @@ impl Observer {
         self.record_event(binding, transition);
     }
 
-    /// The hub has deleted an object on a cluster. A claim gets an event, on its placement if that still exists.
+    /// Reports that the hub has deleted an object on a cluster. A PersistentVolumeClaim also gets an event, on its
+    /// placement if that still exists.
     pub(crate) fn deleted(
         &self,
         placement: Option<&Placement>,
@@ -309,7 +311,7 @@ impl Observer {
         }
     }
 
-    /// An override changes nothing on any cluster.
+    /// Reports that an override changes nothing on any cluster.
     pub fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
         let transition = Transition {
             is_warning: true,
@@ -322,7 +324,7 @@ impl Observer {
         self.record_event(about, transition);
     }
 
-    /// Objects of the hub stay on a member cluster that leaves. `note` says which.
+    /// Reports that objects of the hub stay on a member cluster that leaves. `note` lists them.
     pub fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
         let transition = Transition {
             is_warning: true,
@@ -336,7 +338,7 @@ impl Observer {
         self.record_event(cluster, transition);
     }
 
-    /// A member cluster has left the fleet.
+    /// Reports that a member cluster has left the fleet.
     pub fn cluster_left(&self, cluster: &MemberCluster) {
         let transition = Transition {
             is_warning: false,

@@ -18,7 +18,7 @@ use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
 use windlass_status::conditions::{find, status};
 
-/// Records the state of runs. Clones share everything.
+/// Records the state of runs. Clones share their state.
 #[derive(Clone)]
 pub struct RunObserver {
     known: Arc<Mutex<BTreeMap<ObjectKey, Facts>>>,
@@ -68,7 +68,7 @@ impl RunObserver {
         Ok(this)
     }
 
-    /// A run has changed.
+    /// Updates the metrics of a run that has changed.
     pub fn changed(&self, change: &Change<UpdateRun>) {
         let mut known = self.known.lock();
         match &change.new {
@@ -77,7 +77,7 @@ impl RunObserver {
         };
     }
 
-    /// A run's status was replaced. Records the durations of finished steps.
+    /// Records the durations of the steps that finished between a run's old and new status.
     pub fn written(&self, old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) {
         let stages = |status: Option<&UpdateRunStatus>| -> Vec<StageStatus> {
             status

@@ -15,9 +15,9 @@ use windlass_status::transitions::failing;
 /// The state of one placement on one cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// The placement.
+    /// Name of the placement.
     pub placement: Arc<str>,
-    /// The cluster.
+    /// Name of the cluster.
     pub cluster: Arc<str>,
     /// Index of the snapshot that the cluster last reported.
     pub index: Option<u64>,
@@ -124,9 +124,9 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_reported_for_the_present_wish_counts() {
+    fn summary_counts_only_reports_on_the_current_desired_state() {
         let rows = [
-            // status, index, Applied, failing, behind
+            // Columns: status, index, Applied, failing stage, whether the cluster is behind.
             (
                 stated("web-4-snapshot", 2, "True"),
                 Some(4),
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn another_implementations_report_has_only_a_generation() {
+    fn report_without_a_snapshot_name_is_matched_by_generation() {
         let mut status = stated("", 2, "True");
         status
             .as_object_mut()
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_places_nothing_does_not_count() {
+    fn summary_depends_on_binding_state_snapshot_and_apply_strategy() {
         assert_eq!(
             summary(&json!({ "state": "Unscheduled" }), Value::Null),
             None

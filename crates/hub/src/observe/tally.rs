@@ -81,7 +81,7 @@ pub struct ClusterTally {
 /// A placement that has failed on a cluster, and at which stage.
 pub type Failing = (Arc<str>, Arc<str>, Stage);
 
-/// See the module.
+/// The counters of all placements and clusters.
 #[derive(Default)]
 pub struct Tally {
     placements: BTreeMap<Arc<str>, PlacementTally>,
@@ -142,7 +142,7 @@ impl Tally {
         took.map(|began| now.saturating_duration_since(began))
     }
 
-    /// A placement was deleted.
+    /// Records that a placement was deleted.
     pub fn placement_gone(&mut self, name: &str) {
         let Some(tally) = self.placements.get_mut(name) else {
             return;
@@ -153,7 +153,7 @@ impl Tally {
         self.drop_unused(name);
     }
 
-    /// A member cluster exists, or was deleted.
+    /// Records whether a member cluster exists.
     pub fn cluster(&mut self, name: &str, is_known: bool) {
         let tally = self.clusters.entry(name.into()).or_default();
         tally.is_known = is_known;
@@ -220,7 +220,8 @@ impl Tally {
         }
     }
 
-    /// Another index is desired on every cluster. This goes through all clusters, but only once per snapshot.
+    /// Recounts the lagging clusters when the desired index changes. This visits all clusters, but only once per
+    /// snapshot.
     fn desire(&mut self, placement: &str, old: Option<u64>, new: Option<u64>) {
         let Some(tally) = self.placements.get(placement) else {
             return;

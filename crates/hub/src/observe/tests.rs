@@ -68,7 +68,7 @@ impl World {
 }
 
 #[test]
-fn series_come_with_what_they_tell_of_and_vanish_with_it() {
+fn series_are_created_and_removed_with_their_objects() {
     let world = World::new();
     let now = clock::monotonic();
     {
@@ -107,7 +107,7 @@ fn series_come_with_what_they_tell_of_and_vanish_with_it() {
         ["east 0", "west 1"]
     );
     assert_eq!(world.series("windlass_placement_scheduled"), ["web 1"]);
-    // Fixed.
+    // The failure is fixed.
     world.observer.lock().binding(
         "web-east",
         Some(summary("web", "east", 4, Status::True, false)),
@@ -126,7 +126,7 @@ fn series_come_with_what_they_tell_of_and_vanish_with_it() {
         world.series("windlass_cluster_lagging_placements"),
         ["east 1", "west 1"]
     );
-    // The placement goes, then a cluster.
+    // The placement and one cluster are deleted.
     {
         let mut tally = world.observer.lock();
         tally.placement_gone("web");
@@ -148,7 +148,7 @@ fn series_come_with_what_they_tell_of_and_vanish_with_it() {
 }
 
 #[test]
-fn series_are_bounded() {
+fn number_of_failing_and_index_series_is_limited() {
     let world = World::new();
     {
         let mut tally = world.observer.lock();
@@ -172,9 +172,9 @@ fn series_are_bounded() {
 }
 
 #[test]
-fn a_rollout_takes_from_its_index_until_it_is_complete() {
+fn rollout_duration_runs_from_new_index_to_completion() {
     const EXTERNAL: Option<u64> = None;
-    /// Index, complete, seconds that are reported.
+    /// Columns: index, whether the rollout is complete, the reported duration in seconds.
     type Row = (Option<u64>, bool, Option<u64>);
     let rows: [(&str, bool, &[Row]); 6] = [
         (
@@ -271,9 +271,8 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    /// For any events in any order, the counters equal a complete count.
     #[test]
-    fn counters_are_exact(steps in proptest::collection::vec(step(), 0..60)) {
+    fn incremental_counters_equal_a_full_recount(steps in proptest::collection::vec(step(), 0..60)) {
         let mut tally = Tally::default();
         let now = clock::monotonic();
         let mut bindings: BTreeMap<u8, Summary> = BTreeMap::new();
@@ -363,7 +362,7 @@ fn documented() -> BTreeMap<String, (String, BTreeSet<String>)> {
 }
 
 #[test]
-fn the_page_tells_of_every_series() {
+fn metrics_page_documents_every_series() {
     let registry = Registry::new();
     let queues = Queues::default();
     windlass_metrics::process(&registry).unwrap();

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rollout_is_sampled_once() {
+    fn trace_sampling_is_decided_once_per_rollout() {
         let (traces, placement) = (Traces::default(), Placement::default());
         for (sampler, index, is_recorded) in [
             (Sampler::AlwaysOff, 1, false),

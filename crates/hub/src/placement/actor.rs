@@ -51,7 +51,7 @@ pub(super) struct Memory {
     pub(super) generations: Vec<Option<i64>>,
 }
 
-/// Works on placements. Clones share everything.
+/// Reconciles placements. Clones share their state.
 #[derive(Clone)]
 pub struct Actor {
     pub(super) world: World,
@@ -65,7 +65,7 @@ pub struct Actor {
 }
 
 impl Actor {
-    /// Connects the parts of an actor; nothing runs yet.
+    /// Creates the actor without starting it.
     #[must_use]
     pub fn new(
         world: World,

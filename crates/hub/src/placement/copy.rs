@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_that_fails_is_told_and_tried_again() {
+    fn failed_status_copy_is_reported_and_retried() {
         let key = ObjectKey::namespaced("web", "p");
         let asked = Duration::from_secs(7);
         let busy = ApiError::Transient {

@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn rows() {
+    fn frequent_changes_are_batched_into_few_snapshots() {
         for (what, changes, bound) in [
             ("50 changes a second for a minute", stream(20, 60), 13),
             ("one a second for a minute", stream(1000, 60), 13),
@@ -106,10 +106,9 @@ mod tests {
     }
 
     proptest! {
-        /// The limit in the module's description holds for any part of any sequence, and no change waits longer than
-        /// the maximum.
+        /// Any interval of length T has at most 7 + T / `LONGEST` snapshots, and no change waits longer than `LONGEST`.
         #[test]
-        fn whatever_comes(gaps in proptest::collection::vec(1u64..15_000, 1..200)) {
+        fn snapshot_rate_and_delay_are_bounded_for_any_changes(gaps in proptest::collection::vec(1u64..15_000, 1..200)) {
             let changes: Vec<u64> = gaps
                 .iter()
                 .scan(0, |moment, gap| { *moment += gap; Some(*moment) })

@@ -47,7 +47,7 @@ impl Actor {
         self.world.decisions.decide(&picture.key(), decision);
     }
 
-    /// The reconcile has failed before it could select anything.
+    /// Publishes that the reconcile failed before it could select anything.
     pub(super) fn publish_failure(&self, placement: &Placement) {
         let key = ObjectKey::of(placement);
         self.world.decisions.decide(&key, failed(placement));

@@ -1,4 +1,4 @@
-//! What a placement's actor remembers about deleted overrides. After a restart, their clusters only wait again.
+//! What a placement's actor remembers about deleted overrides. If a restart loses it, their clusters just wait again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

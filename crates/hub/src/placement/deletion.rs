@@ -177,7 +177,7 @@ impl Actor {
         let Some(latest) = latest else {
             return Ok(false);
         };
-        // Its watch may be behind that of the placement.
+        // The watch of policy snapshots may lag behind that of placements.
         let api: Api<PolicySnapshot> = api_in(self.writer.client().clone(), &key.namespace);
         let live = api.get_opt(&latest).await.map_err(ApiError::from_kube)?;
         Ok(live.is_some_and(|policy| policy.owner_references().is_empty()))

@@ -62,9 +62,9 @@ fn rolled_up(registry: &Registry) -> u64 {
     family.unwrap().get_metric()[0].get_counter().get_value() as u64
 }
 
-/// A rollout causes many reconciles while the status can't be written. They do not compute it.
+/// A rollout causes many reconciles while the status write is delayed. None of them computes the status.
 #[tokio::test(start_paused = true)]
-async fn a_status_that_is_held_back_is_not_made() {
+async fn status_is_not_computed_while_its_write_is_delayed() {
     let registry = Registry::new();
     let caches = CacheSet::default();
     let actor = actor(&registry, &caches);

@@ -18,7 +18,7 @@ mod missing;
 mod overrides;
 mod pacing;
 mod picture;
-/// Empty: protection is in [`windlass_plan::placement::protection`]. Programs may still name this module.
+/// Empty; it only keeps this path working. Protection has moved to [`windlass_plan::placement::protection`].
 pub mod protection {}
 mod reconcile;
 mod runs;

@@ -101,7 +101,8 @@ impl Actor {
         Ok(())
     }
 
-    /// The API server is asked about the Namespace, because the placement may have no watch of it, or a slow one.
+    /// Determines the state of a deleted override. It reads the Namespace from the API server, because the placement
+    /// may have no watch of it, or a slow one.
     async fn state_of(
         &self,
         deleted: &ObjectKey,

@@ -30,7 +30,7 @@ pub(super) struct Pacing {
 }
 
 impl Pacing {
-    /// A status of that size was written.
+    /// Starts pacing after a write of `size` bytes that took `took`.
     pub(super) const fn after_write(size: usize, took: Duration, now: Instant) -> Self {
         Self {
             written: now,
@@ -70,7 +70,7 @@ mod tests {
 
     use super::*;
 
-    /// When the second status is written if a cluster reports every 10 ms, all times in milliseconds.
+    /// Returns when the second status is written if a cluster reports every 10 ms. All times are in milliseconds.
     fn second_write(took: u64, clusters: usize, hanging: usize) -> u64 {
         let (start, millis) = (clock::monotonic(), Duration::from_millis);
         let mut pacing = Pacing::after_write(0, millis(took), start);
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn the_result_of_many_reports_does_not_wait_for_the_size_of_the_last_status() {
+    fn final_status_after_many_reports_is_written_without_delay() {
         let now = clock::monotonic();
         for (reports, wait) in [(1, Some(Duration::from_secs(4))), (MANY, None)] {
             let mut pacing = Pacing::after_write(1 << 20, Duration::ZERO, now);

@@ -153,7 +153,8 @@ impl Actor {
         }
     }
 
-    /// Nothing can be decided, for this reason. Adds what the report about the last decision needs.
+    /// Keeps the last decision in force, because nothing can be decided for the reason `why`. Adds what its report
+    /// needs.
     pub(super) async fn keep_decision(&self, state: &mut State, why: SelectError) {
         let picture = &mut state.picture;
         if matches!(why, SelectError::Unwritten(_))
@@ -335,7 +336,7 @@ pub(super) const fn lasting(message: String) -> SelectError {
     }
 }
 
-/// The update runs of a placement take no step now.
+/// Prevents the update runs of a placement from taking a step in this reconcile.
 fn hold_runs(picture: &mut Picture) {
     for open in &mut picture.runs {
         open.is_stuck = true;

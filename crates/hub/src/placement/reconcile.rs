@@ -55,7 +55,7 @@ fn is_change(placement: &Placement, plan: &PlacementPlan) -> bool {
 }
 
 impl Actor {
-    /// Works until the queue is closed.
+    /// Reconciles placements until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.placements.clone();
         let this = &self;
@@ -212,7 +212,7 @@ impl Actor {
         }
     }
 
-    /// The API server rejects a new snapshot, so the existing one stays the latest.
+    /// Keeps the existing snapshot as the latest after the API server has rejected a new one.
     async fn keep_snapshot(&self, state: &mut State, why: String) -> Result<(), ApiError> {
         let picture = &mut state.picture;
         let key = picture.key();

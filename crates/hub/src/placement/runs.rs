@@ -169,7 +169,8 @@ impl Actor {
         self.put_run_status(&live, plan.status.clone()).await
     }
 
-    /// With the CRD of an earlier release, a large run could not record its later steps, so it must not start.
+    /// Checks that the installed CRD can store the run. With the CRD of an earlier release, a large run could not
+    /// record its later steps, so it must not start.
     async fn check_storage(&self, picture: &Picture, step: &RunStep) -> Result<(), ApiError> {
         let run = &*step.run;
         let specs = picture.bindings.iter().map(|binding| &binding.spec);

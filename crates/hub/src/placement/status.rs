@@ -60,7 +60,7 @@ impl Actor {
     pub(super) fn expect_reports(&self, placement: &Placement) {
         let key = ObjectKey::of(placement);
         let bindings = match is_rolling(placement) {
-            // Without the statuses that only wait for an agent.
+            // Use the stored statuses, not the in-memory ones that wait for an agent.
             true => self.world.bindings.under(BY_PLACEMENT, &key),
             false => Vec::new(),
         };

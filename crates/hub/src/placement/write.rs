@@ -42,7 +42,7 @@ impl Actor {
             self.world.snapshots.observe(live);
         }
         for snapshot in &plan.rolled_out {
-            // The change of the label may have updated it a moment ago.
+            // Get the snapshot from the cache again, because relabelling may just have updated it.
             let now = self.world.snapshots.get(&ObjectKey::of(&**snapshot));
             let now = now.as_ref().unwrap_or(snapshot);
             let live = snapshot_marks::note_rolled_out(&self.writer, now).await?;

@@ -42,7 +42,7 @@ pub struct Deleting {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Leaving {
-    /// The cluster.
+    /// Name of the cluster.
     pub name: String,
     /// What happens to the resources there.
     pub outcome: Outcome,

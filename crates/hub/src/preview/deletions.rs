@@ -44,7 +44,7 @@ pub struct Deletions {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Deletion {
-    /// The object.
+    /// Identifier of the object.
     #[serde(flatten)]
     pub id: ResourceIdentifier,
     /// What happens to it.
@@ -59,7 +59,7 @@ pub struct Deletion {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Effect {
-    /// The result.
+    /// The action that the hub takes.
     pub action: Action,
     /// Why the placement drops or replaces it, for programs.
     pub cause: &'static str,

@@ -253,7 +253,7 @@ async fn runs(client: &Client, key: &ObjectKey, exists: bool) -> Result<Vec<Open
     Ok(open)
 }
 
-/// What may not be read, or does not exist on this hub, is left out.
+/// Treats a list that is forbidden, or whose kind doesn't exist on this hub, as empty.
 fn readable<K>(found: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
     match found {
         Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
@@ -283,7 +283,7 @@ where
     Ok(found.objects.into_iter().map(Arc::new).collect())
 }
 
-/// Objects without which the hub decides nothing.
+/// Lists objects that must all be readable, because the hub decides nothing without them.
 async fn list_all<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
@@ -560,8 +560,9 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_is_as_good_as_it_is_written_rarely() {
-        // Period, seconds since the written heartbeat, Healthy, clusters; whether anything new goes there.
+    fn tolerated_heartbeat_age_grows_with_the_write_interval() {
+        // Columns: heartbeat period, age of the written heartbeat in seconds, Healthy, fleet size, whether the cluster
+        // is eligible.
         let rows = [
             (60, 10, "True", 1, true),
             (60, 299, "True", 1, true),

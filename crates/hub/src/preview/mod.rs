@@ -79,7 +79,7 @@ pub struct Preview {
     /// Its namespace, if it is namespaced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Its name.
+    /// Name of the placement.
     pub name: String,
     /// Whether it already exists.
     pub exists: bool,
@@ -125,7 +125,7 @@ pub struct Decided {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Variant {
-    /// The clusters.
+    /// Names of the clusters in the group.
     pub clusters: Vec<String>,
     /// The objects, in the order in which they are applied.
     pub resources: Vec<Resource>,
@@ -144,7 +144,7 @@ pub struct Variant {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Fault {
-    /// The error.
+    /// The error message.
     pub error: String,
     /// Where the error is.
     pub error_in: Blame,
@@ -169,7 +169,7 @@ impl Fault {
         Self { error, error_in }
     }
 
-    /// In the form that delivery uses.
+    /// Converts the fault to the type that delivery uses.
     fn refusal(&self) -> Refusal {
         match self.error_in {
             Blame::Overrides => Refusal::Override(self.error.clone()),
@@ -213,9 +213,9 @@ pub struct Version {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Cluster {
-    /// Its name.
+    /// Name of the cluster.
     pub name: String,
-    /// The decision.
+    /// Whether it gets, keeps or loses the placement.
     pub fate: Fate,
     /// Sum over the preferred terms; none if nothing was scored.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -39,7 +39,8 @@ pub(super) fn next(hub: &HubState, plan: &RunsPlan) -> Vec<RunStep> {
     plan.steps.iter().map(step).collect()
 }
 
-/// The first condition that is not True says what a run waits for, the last one how far it is.
+/// The message of the first condition that is not True, which says what the run waits for. Otherwise that of the last
+/// condition, which shows its progress.
 fn message_of(status: &UpdateRunStatus) -> String {
     let conditions = status.conditions.as_deref().unwrap_or_default();
     let open = conditions

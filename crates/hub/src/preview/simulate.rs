@@ -49,7 +49,7 @@ pub struct Rollout {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
-    /// The cluster.
+    /// Name of the cluster.
     pub cluster: String,
     /// What happens there.
     pub kind: Kind,
@@ -182,7 +182,7 @@ fn differs(old: &Binding, next: &Binding) -> bool {
 
 /// The hub's objects during the simulation.
 struct Simulation {
-    /// All but its bindings is as it is now.
+    /// The current picture. Only its bindings change during the simulation.
     picture: Picture,
     bindings: Bindings,
     /// Names of the bindings that have changed since the last check whether their clusters are ready.
@@ -248,8 +248,7 @@ impl Simulation {
                 && binding.spec.resource_snapshot_name == latest.name
                 && is_in_progress(&self.picture, binding, digest);
             if on_its_way {
-                // A cluster that waits for its turn still has other overrides, and reaches the state that it was
-                // given.
+                // A cluster that waits for its turn still has its earlier overrides, and reaches that earlier state.
                 let has_wanted =
                     || Lists::of(&binding.spec) == live.picture.overrides.lists(&binding.spec);
                 let refusal = broken.get(&binding.spec.target_cluster);

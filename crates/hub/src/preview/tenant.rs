@@ -25,7 +25,7 @@ use super::{HubState, Target, Version, variants};
 /// The state of the hub, as far as the user can read it.
 #[non_exhaustive]
 pub struct Visible {
-    /// With a refusal, its clusters are stand-ins and its policy names them.
+    /// The state. If `refusal` is set, its clusters are stand-ins, and its policy names them.
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,

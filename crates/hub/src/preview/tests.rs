@@ -23,10 +23,10 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_hub_does_what_the_preview_says(hub in any_hub(), order in prop::collection::vec(any::<prop::sample::Index>(), 64)) {
+    fn preview_matches_the_rollout_of_a_simulated_hub(hub in any_hub(), order in prop::collection::vec(any::<prop::sample::Index>(), 64)) {
         let reported = preview(&hub.live(), NOW).decided.unwrap();
 
-        // All updated clusters become ready before the next plan: the steps are identical.
+        // If all updated clusters become ready before the next plan, the steps are identical.
         let mut in_waves = hub.clone();
         prop_assert_eq!(&in_waves.run(|all| all), &reported.rollout.steps);
 
@@ -47,7 +47,7 @@ proptest! {
         prop_assert!(fated.iter().all(|c| selected.contains(c)) || reported.rollout.end != End::Complete);
         prop_assert!(selected.iter().all(|c| fated.contains(c)));
 
-        // They become ready one by one, in any order: the changes are the same, and so are the first ones.
+        // If clusters become ready one by one, in any order, the set of changes and the first step are the same.
         let mut one_by_one = hub.clone();
         let mut turn = 0;
         let steps = one_by_one.run(|all| {
@@ -61,9 +61,8 @@ proptest! {
             prop_assert_eq!(steps.first(), reported.rollout.steps.first());
         }
         let set = |steps: &[Vec<Change>]| -> BTreeSet<Change> { steps.iter().flatten().cloned().collect() };
-        // This also holds if the budget is used up by failing clusters. The order of the turns is fixed, and a
-        // cluster that permanently uses a turn does so whenever its failure is found out. The preview warns of the only
-        // exception.
+        // The set of changes is also the same if failing clusters use up the budget: the update order is fixed, and a
+        // failing cluster uses its share whenever its failure is found. The preview warns of the only exception.
         let is_any_late = hub.bindings.values().any(|binding| binding.status.is_none());
         let is_open = is_any_late && timing_warning(&hub.live(), &reported.rollout).is_some();
         prop_assert!(is_open || set(&steps) == set(&reported.rollout.steps), "{:?}: {:?}", steps, reported.rollout);
@@ -96,7 +95,7 @@ fn steps(hub: &Hub) -> Vec<String> {
 }
 
 #[test]
-fn a_change_of_policy_and_content_step_by_step() {
+fn preview_lists_the_steps_of_policy_and_content_changes() {
     let clusters = vec![
         cluster("a", "prod"),
         cluster("b", "prod"),
@@ -134,9 +133,9 @@ fn a_change_of_policy_and_content_step_by_step() {
     );
 }
 
-/// It becomes ready with its earlier content. Its turn then costs as much as any other.
+/// The cluster becomes ready with its earlier content. Updating it then counts against the budget as usual.
 #[test]
-fn a_cluster_under_way_is_not_broken_by_an_override_that_it_has_not_got_yet() {
+fn bad_override_does_not_fail_clusters_that_lack_it() {
     let clusters =
         ["a", "b", "c"].map(|name| cluster(name, if name == "a" { "dev" } else { "prod" }));
     let one = json!({"maxUnavailable": 1, "maxSurge": 0});
@@ -188,7 +187,7 @@ fn the_preview_warns_if_timing_decides_whether_a_cluster_is_updated() {
 }
 
 #[test]
-fn a_rollout_that_waits_first_makes_the_same_changes_in_any_order() {
+fn same_clusters_are_updated_in_any_order_of_readiness() {
     let clusters = vec![
         cluster("a", "dev"),
         cluster("b", "prod"),
@@ -210,7 +209,7 @@ fn a_rollout_that_waits_first_makes_the_same_changes_in_any_order() {
 }
 
 #[test]
-fn external_changes_nothing_by_itself_and_a_silent_cluster_holds_things_up() {
+fn external_strategy_or_a_silent_cluster_stops_the_rollout() {
     let clusters = vec![
         cluster("a", "prod"),
         cluster("b", "prod"),
@@ -235,7 +234,7 @@ fn external_changes_nothing_by_itself_and_a_silent_cluster_holds_things_up() {
 }
 
 #[test]
-fn overrides_are_worked_in_and_a_bad_one_concerns_its_clusters_alone() {
+fn overrides_are_applied_and_fail_only_on_matching_clusters() {
     let clusters = vec![
         cluster("a", "prod"),
         cluster("b", "dev"),
@@ -287,7 +286,7 @@ fn overrides_are_worked_in_and_a_bad_one_concerns_its_clusters_alone() {
 }
 
 #[test]
-fn what_cannot_be_placed_is_no_fault_of_overrides() {
+fn invalid_envelope_is_blamed_on_resources_not_overrides() {
     let one = json!({"maxUnavailable": 1});
     let mut hub = Hub::new(
         placement(&Value::Null, &one, "RollingUpdate"),
@@ -314,7 +313,7 @@ fn what_cannot_be_placed_is_no_fault_of_overrides() {
     else {
         panic!("{:?}", decided.rollout);
     };
-    // The first failure stops the others.
+    // The first failure stops the rollout to the other clusters.
     assert_eq!(
         (waiting.as_slice(), failing.as_slice(), refusing.as_slice()),
         (
@@ -329,7 +328,7 @@ fn what_cannot_be_placed_is_no_fault_of_overrides() {
 }
 
 #[test]
-fn what_cannot_be_selected_is_said_in_the_words_of_the_condition() {
+fn selection_error_appears_in_the_scheduled_condition() {
     let mut live = Hub::new(placement(&Value::Null, &json!({}), "RollingUpdate"), vec![]).live();
     live.selection = Err(SelectError::User("there is no kind Gadget".to_owned()));
     let reported = preview(&live, NOW);
@@ -346,7 +345,7 @@ fn what_cannot_be_selected_is_said_in_the_words_of_the_condition() {
 }
 
 #[test]
-fn a_placement_that_is_being_deleted_says_so_and_what_it_means() {
+fn deleted_placement_shows_the_outcome_for_each_cluster() {
     let clusters = ["a", "b", "c"].map(|name| cluster(name, "prod")).to_vec();
     let all = json!({"maxUnavailable": 3});
     let mut hub = Hub::new(placement(&Value::Null, &all, "RollingUpdate"), clusters);
@@ -414,7 +413,7 @@ fn a_placement_that_is_being_deleted_says_so_and_what_it_means() {
 /// After a restore without the policy snapshots, no other clusters are selected, even if a selected cluster now has a
 /// taint, or others have the same score. A change of the policy works as usual.
 #[test]
-fn a_lost_policy_snapshot_moves_nothing() {
+fn lost_policy_snapshot_does_not_change_the_selected_clusters() {
     let pick_one = json!({"placementType": "PickN", "numberOfClusters": 1});
     for policy in [Value::Null, pick_one] {
         let clusters = ["a", "b"].map(|name| cluster(name, "x")).to_vec();
@@ -443,10 +442,10 @@ fn a_lost_policy_snapshot_moves_nothing() {
     }
 }
 
-/// Somebody deletes the bindings by mistake, or their CustomResourceDefinition. The app stays on its clusters, even
-/// if others would now rank higher. A cluster that was given up is not preferred.
+/// The bindings, or their CustomResourceDefinition, are deleted by mistake. The app stays on its clusters, even if
+/// others would now rank higher. A cluster that was evicted is not preferred.
 #[test]
-fn lost_bindings_move_nothing() {
+fn lost_bindings_are_recreated_for_the_same_clusters() {
     let pick_two = json!({"placementType": "PickN", "numberOfClusters": 2});
     let clusters = ["b", "c"].map(|name| cluster(name, "x")).to_vec();
     let mut hub = Hub::new(

@@ -21,7 +21,7 @@ use windlass_status::kubefleet::ResourceHashes;
 
 use super::{Fault, HubState, Resource, Variant};
 
-/// Determines whether two clusters get the same.
+/// Identifies what a cluster gets. Clusters with equal forms share a variant.
 type Form = Result<Vec<Digest>, Refusal>;
 
 /// What one cluster gets, or why it gets nothing new.

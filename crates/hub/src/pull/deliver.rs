@@ -30,7 +30,7 @@ const LATE_ANSWER: Duration = Duration::from_secs(20);
 /// The hub waits for this multiple of the usual time.
 const SLOWER: u32 = 3;
 
-/// See the module. Clones share everything.
+/// Delivers bindings to agents through Works. Clones share their state.
 #[derive(Clone)]
 pub struct Pull {
     caches: PullCaches,
@@ -70,7 +70,7 @@ pub enum Delivered {
 }
 
 impl Pull {
-    /// Without any writes so far.
+    /// Creates an instance that has written nothing yet.
     #[must_use]
     pub fn new(caches: PullCaches, writer: Writer) -> Self {
         Self {
@@ -81,7 +81,7 @@ impl Pull {
         }
     }
 
-    /// Writes what is missing, and returns the state. `key`: of the binding.
+    /// Writes what is missing, and returns the state. `key` identifies the binding.
     ///
     /// # Errors
     /// Errors of the hub's API server.
@@ -98,7 +98,7 @@ impl Pull {
         self.write(key, cluster, desired, report_diff).await
     }
 
-    /// Writes what is missing, and returns the state. `key`: of the binding.
+    /// Writes what is missing, and returns the state. `key` identifies the binding.
     pub(crate) async fn deliver_vetted(
         &self,
         key: &ObjectKey,
@@ -304,7 +304,7 @@ impl Pull {
         works
     }
 
-    /// The binding is being deleted.
+    /// Forgets a binding that is being deleted.
     pub(crate) fn forget(&self, binding: &ObjectKey) {
         self.written.remove(binding);
     }

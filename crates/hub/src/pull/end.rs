@@ -30,11 +30,11 @@ pub(crate) struct Ending<'a> {
     pub cluster: &'a str,
     pub cause: Cause,
     pub permits: &'a [Permit],
-    /// The last form of the others.
+    /// The last manifests of the objects without a permit.
     pub staying: &'a [Arc<Manifest>],
-    /// Those of them that stay for good, without a placement.
+    /// The subset that stays permanently, without a placement.
     pub kept: &'a [ManifestId],
-    /// Those of them that are not decided for good.
+    /// The subset whose verdict is not final.
     pub held: Vec<&'a ManifestId>,
 }
 
@@ -88,7 +88,7 @@ impl Ending<'_> {
         Ok(())
     }
 
-    /// This is recorded first, because the reason why a Namespace stays may be deleted next.
+    /// The objects that stay. They are recorded first, because the reason why a Namespace stays may be deleted next.
     fn left(&self, carried: &[Carried]) -> Left {
         let mut left = Left::default();
         for Carried {

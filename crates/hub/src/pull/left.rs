@@ -12,7 +12,7 @@ use windlass_cluster::{ApiError, Writer};
 
 use crate::caches::works::PullCaches;
 
-/// See the module.
+/// The names of the Works, and the Namespaces, in which objects were left on a cluster.
 #[derive(Default)]
 pub(crate) struct Left(BTreeSet<String>);
 

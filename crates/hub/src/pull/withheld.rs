@@ -1,5 +1,5 @@
-//! Objects in envelopes that the hub refuses to place, for example because of a new flag. An agent deletes whatever
-//! leaves its Works, so such an object stays there in its last version.
+//! Objects in envelopes that the hub refuses to place, for example because of a new flag. An agent deletes every object
+//! that leaves its Works, so such an object stays there in its last version.
 
 use std::sync::Arc;
 

@@ -13,8 +13,8 @@ use super::pass::kind_of;
 use super::{Resources, id_of};
 
 impl Resources {
-    /// Those in the namespaces that the last selection found. It omits what controllers own, and kinds that the user
-    /// may not list.
+    /// Lists the objects of excluded kinds in the namespaces that the last selection found. It omits objects that
+    /// controllers own, and kinds that the user may not list.
     pub(crate) async fn of_excluded_kinds(
         &self,
         placement: &ObjectKey,
@@ -52,7 +52,7 @@ impl Resources {
     }
 }
 
-/// Nobody expects events, or the objects that control the hub, on a cluster.
+/// Whether users may expect a kind on a cluster. They don't expect events, or the objects that control the hub.
 fn is_part_of_apps(kind: &GroupVersionKind) -> bool {
     !matches!(
         (kind.group.as_str(), kind.kind.as_str()),

@@ -113,7 +113,7 @@ impl Store {
                 requests.extend(missing.into_iter().map(|meta| Request::Get(of_kind, meta)));
             }
         }
-        // Boxed, because the futures borrow from the data that they are made of.
+        // The futures are boxed because they borrow from the requests.
         let answers: Vec<_> = requests
             .into_iter()
             .map(|request| self.send(request).boxed())
@@ -139,7 +139,7 @@ impl Store {
             let Some(of_kind) = state.entries.get_mut(&*entry.kind) else {
                 continue;
             };
-            // Two references to this version: the map and `entry`. One to a later version that nobody uses: the map.
+            // An unused entry has two references, the map and `entry`. An unused later version has one, the map.
             let unheld = of_kind.get(&entry.key).is_some_and(|kept| {
                 Arc::strong_count(kept) == 1 + usize::from(Arc::ptr_eq(kept, &entry))
             });

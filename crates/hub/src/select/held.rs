@@ -291,7 +291,7 @@ impl Resources {
         })
     }
 
-    /// `asked` has the answers so far, by the name of the CRD.
+    /// Whether an object was deleted together with its CRD. `asked` caches the API server's answers by CRD name.
     async fn went_with_definition(
         &self,
         (placement, group): (&ObjectKey, &Group),

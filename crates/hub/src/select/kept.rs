@@ -31,7 +31,7 @@ const REFUSED_RETRY: Duration = Duration::from_secs(30);
 /// What a placement selects, or why that is unknown.
 #[derive(Clone, Debug)]
 pub struct Known {
-    /// See [`super::Resources::select`].
+    /// The result of [`super::Resources::select`].
     pub outcome: Result<Arc<Selection>, SelectError>,
     /// When to select again even if nothing changes.
     pub again: Option<Instant>,
@@ -98,7 +98,7 @@ impl Kept {
         })
     }
 
-    /// A selection starts. It may or may not see changes from now on.
+    /// Records that a selection starts. It may or may not see changes from now on.
     pub(super) fn begin(&self, placement: &ObjectKey) {
         let mut slots = self.slots.lock();
         let slot = slots.entry(placement.clone()).or_default();
@@ -106,7 +106,7 @@ impl Kept {
         slot.last = None;
     }
 
-    /// Stores its result.
+    /// Stores the result of a selection.
     pub(super) fn keep(
         &self,
         placement: &ObjectKey,
@@ -143,13 +143,13 @@ impl Kept {
         known
     }
 
-    /// A change can affect the selection of these placements.
+    /// Invalidates the last selection of these placements, because a change can affect it.
     pub(super) fn outdate(&self, placements: &BTreeSet<ObjectKey>) {
         let mut slots = self.slots.lock();
         for placement in placements {
             if let Some(slot) = slots.get_mut(placement) {
                 slot.outdated = true;
-                // No longer needed.
+                // Free the outdated result.
                 slot.last = None;
             }
         }
@@ -199,9 +199,9 @@ mod tests {
         Err(SelectError::Api { message, retry })
     }
 
-    /// Whether the result is valid after that many milliseconds, with that basis.
+    /// Columns: description, outcome, milliseconds since then, current basis, whether the outcome is still valid.
     #[test]
-    fn how_long_it_counts() {
+    fn cached_selection_expires_by_outcome_age_and_basis() {
         let (p, own) = (ObjectKey::cluster("p"), basis("a", 1));
         let pending = Err(SelectError::Pending(String::new()));
         let user = Err(SelectError::User(String::new()));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_in_a_row_are_tried_ever_more_rarely() {
+    fn consecutive_failures_back_off_exponentially() {
         let (p, kept, now) = (ObjectKey::cluster("p"), Kept::default(), clock::monotonic());
         let keep = |outcome| {
             kept.begin(&p);
@@ -259,10 +259,9 @@ mod tests {
         assert!(keep(failed(true)).unwrap() <= Duration::from_millis(60));
     }
 
-    /// A change counts whether it is reported before, during or after a selection. A cancelled selection leaves
-    /// nothing behind.
+    /// This holds for a change during or after the selection. A cancelled selection leaves no result either.
     #[test]
-    fn a_change_is_never_missed() {
+    fn reported_change_always_invalidates_the_cached_selection() {
         let (p, now) = (ObjectKey::cluster("p"), clock::monotonic());
         let reported = BTreeSet::from([p.clone()]);
         let own = basis("a", 1);

@@ -77,7 +77,7 @@ const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
 /// How often to check things whose changes no watch reports.
 const BLIND: Duration = Duration::from_secs(30);
 
-/// The API server does not answer, or rejects the request.
+/// Converts an outage or a rejection of the API server to a selection error.
 pub(crate) fn unanswered(error: &ApiError) -> SelectError {
     SelectError::Api {
         message: error.message().to_owned(),
@@ -85,7 +85,8 @@ pub(crate) fn unanswered(error: &ApiError) -> SelectError {
     }
 }
 
-/// See the module. Clones share everything. The watches end when the last clone is dropped.
+/// Selects the resources of placements, and watches them for changes. Clones share their state. The watches end when
+/// the last clone is dropped.
 #[derive(Clone)]
 pub struct Resources {
     inner: Arc<Inner>,
@@ -117,7 +118,7 @@ struct Settling {
 }
 
 impl Resources {
-    /// With the default exclusions. See [`Self::with_filter`].
+    /// Like [`Self::with_filter`], with the default exclusions.
     #[must_use]
     pub fn new(
         client: Client,
@@ -127,9 +128,9 @@ impl Resources {
         Self::with_filter(client, discovery, ApiFilter::default(), on_change)
     }
 
-    /// Without any watches so far. `on_change` is called with the placements whose selection may have changed, and
-    /// must return quickly. The discovery is refreshed when CRDs and APIServices change, which helps its other users,
-    /// too.
+    /// Creates an instance without starting any watch. `on_change` is called with the placements whose selection may
+    /// have changed, and must return quickly. The discovery is refreshed when CRDs and APIServices change, which helps
+    /// its other users, too.
     #[must_use]
     pub fn with_filter(
         client: Client,

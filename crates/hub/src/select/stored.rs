@@ -50,7 +50,7 @@ enum Held {
     /// A complete selection with this hash.
     Selection {
         hash: Digest,
-        /// See [`contents`].
+        /// The digest from [`contents`].
         contents: Digest,
     },
     /// These objects.
@@ -59,7 +59,7 @@ enum Held {
 
 struct HeldObject {
     digest: Digest,
-    /// See [`normalized`].
+    /// The digest of the [`normalized`] object.
     normalized: Digest,
     /// The digest of the object without its replicas, if it has any.
     unscaled: Option<Digest>,
@@ -320,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_workload_is_the_same_on_every_kubernetes_version() {
+    fn null_creation_timestamp_in_templates_does_not_change_the_digest() {
         let digest = |metadata: Value| {
             let template = json!({"metadata": metadata});
             let object = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a"},

@@ -117,7 +117,7 @@ impl Fixture {
         self.select_after(placement, selectors, &json!([])).await
     }
 
-    /// As [`Self::select`], by a placement whose status has these selected.
+    /// Like [`Self::select`], for a placement whose status lists the resources in `before`.
     async fn select_after(
         &self,
         placement: &str,
@@ -175,7 +175,7 @@ impl Fixture {
         panic!("{placement} is not woken");
     }
 
-    /// Waits until somebody watches a kind.
+    /// Waits until a watch of the kind is open.
     async fn until_watched(&self, plural: &str) {
         for _ in 0..1000 {
             if self.server.is_watched(plural) {
@@ -193,7 +193,7 @@ impl Fixture {
         woken.len() < before
     }
 
-    /// Waits until pending changes are processed, then returns who was woken since the last call.
+    /// Waits until pending changes are processed, then returns the placements that were woken since the last call.
     async fn woken(&self) -> Vec<String> {
         clock::sleep(Duration::from_millis(150)).await;
         let mut woken = std::mem::take(&mut *self.woken.lock().unwrap());
@@ -225,7 +225,7 @@ fn labelled(value: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_namespace_comes_with_what_may_be_placed() {
+async fn selected_namespace_includes_only_its_placeable_objects() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put("namespaces", "", "api");
@@ -279,13 +279,13 @@ async fn a_namespace_comes_with_what_may_be_placed() {
             .any(|r| r.contains("pods") || r.contains("leases")),
         "{requests:?}"
     );
-    // The same again asks for nothing.
+    // Repeating the selection sends no request.
     f.names("p", &namespace("web")).await;
     assert_eq!(f.server.requests(), Vec::<String>::new());
 }
 
 #[tokio::test]
-async fn a_change_is_fetched_once_and_only_content_counts() {
+async fn changed_object_is_fetched_once_and_hashed_without_status() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put_with(
@@ -324,7 +324,7 @@ async fn a_change_is_fetched_once_and_only_content_counts() {
 }
 
 #[tokio::test]
-async fn many_objects_are_listed() {
+async fn many_objects_are_fetched_with_one_list_request() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put("configmaps", "other", "x");
@@ -351,9 +351,8 @@ async fn many_objects_are_listed() {
     assert_eq!(f.server.requests(), ["GET configmaps web/c-00"]);
 }
 
-/// A CRD is placed before the objects of its kind.
 #[tokio::test]
-async fn a_definition_travels_before_what_it_defines() {
+async fn crd_is_ordered_before_its_custom_objects() {
     let f = Fixture::new().await;
     f.server.add_kind(WIDGET);
     f.put("namespaces", "", "web");

@@ -239,7 +239,7 @@ impl Drop for Watches {
 }
 
 impl Watch {
-    /// Returns its users.
+    /// Stops the watch and returns its users.
     fn end(self) -> BTreeSet<ObjectKey> {
         self.cache.stop();
         self.monitor.abort();

@@ -25,7 +25,7 @@ use super::newest::{Newest, newest};
 /// Index of overrides: the objects that they apply to.
 const BY_SUBJECT: &str = "subject";
 
-/// The objects for which placements need overrides. Clones share it.
+/// The objects for which each placement needs overrides. Clones share their state.
 #[derive(Clone, Default)]
 pub struct Asking(Arc<Mutex<Known>>);
 
@@ -98,7 +98,7 @@ impl Known {
     }
 }
 
-/// The interests of a placement with these objects, as texts of the index.
+/// Returns the index keys for a placement with these objects.
 fn subjects_of(placement: &ObjectKey, objects: &[ObjectId<'_>]) -> BTreeSet<String> {
     let subjects = Subject::of(placement_key(placement), objects);
     subjects.iter().map(Subject::to_string).collect()

@@ -53,7 +53,7 @@ fn contents() -> Vec<(ObjectKey, Vec<Value>)> {
 }
 
 impl Fleet {
-    /// Every placement has been reconciled.
+    /// Builds a fleet in which every placement has been reconciled once.
     fn new() -> Self {
         let queues = Queues::default();
         let by_override = || windlass_cluster::CacheOptions {
@@ -81,7 +81,7 @@ impl Fleet {
         fleet
     }
 
-    /// An override as returned by the API server, with its own version.
+    /// Builds an override as the API server would return it, with a new resourceVersion.
     fn of<K: Cached>(&mut self, namespace: &str, mut spec: Value) -> K {
         self.version += 1;
         let value = self.version.to_string();
@@ -108,7 +108,7 @@ impl Fleet {
         woken
     }
 
-    /// The placements that are woken by an override, and then by its snapshot.
+    /// Stores an override and then its snapshot. Returns the placements that each step wakes.
     async fn change<K: Cached>(&mut self, of: K, index: u64) -> (Vec<String>, Vec<String>) {
         let (overrides, snapshots) = K::caches(&self.overrides);
         overrides.observe(of.clone());
@@ -134,7 +134,7 @@ fn pinned(mut spec: Value, name: &str, scope: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_new_override_wakes_whom_it_concerns_once() {
+async fn new_override_wakes_matching_placements_once() {
     let rbac = "rbac.authorization.k8s.io";
     for (spec, expected) in [
         (
@@ -192,13 +192,13 @@ fn strings(of: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_change_wakes_whom_it_concerned_and_whom_it_concerns_once() {
+async fn changed_override_wakes_old_and_new_matches_once() {
     let mut fleet = Fleet::new();
     let shop = cluster_selector("", "Namespace", "shop");
     let of: ClusterResourceOverride = fleet.of("", shop.clone());
     fleet.change(of.clone(), 0).await;
 
-    // A finalizer.
+    // Adding a finalizer wakes no placement.
     let mut finalized = of.clone();
     finalized.metadata.finalizers = Some(vec!["f".to_owned()]);
     finalized.metadata.resource_version = Some("100".to_owned());
@@ -215,14 +215,14 @@ async fn a_change_wakes_whom_it_concerned_and_whom_it_concerns_once() {
     let expected = (strings(&["shop", "shop/web"]), strings(&["bank"]));
     assert_eq!(woken, expected, "another selector");
 
-    // It was recreated unchanged, so its snapshot already exists.
+    // The override is recreated unchanged, so its snapshot already exists.
     let mut again = of;
     again.metadata.uid = Some("another".to_owned());
     again.metadata.resource_version = Some("300".to_owned());
     fleet.overrides.of_cluster.observe(again.clone());
     assert_eq!(fleet.woken().await, strings(&["bank"]), "made anew");
 
-    // It is being deleted. Its actual deletion then wakes nobody.
+    // The deletion timestamp wakes the placement. The final deletion doesn't wake it again.
     again.metadata.deletion_timestamp =
         Some(serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap());
     again.metadata.resource_version = Some("301".to_owned());
@@ -232,10 +232,9 @@ async fn a_change_wakes_whom_it_concerned_and_whom_it_concerns_once() {
     assert_eq!(fleet.woken().await, strings(&[]), "gone");
 }
 
-/// When an override is deleted, its effect ends, too. A placement that no longer contains an object is still woken
-/// until its next reconcile.
+/// A placement that no longer contains an object is still woken for it until its next reconcile.
 #[tokio::test]
-async fn a_placement_is_told_by_what_it_held_at_its_last_look() {
+async fn placement_is_woken_for_the_objects_of_its_last_reconcile() {
     let mut fleet = Fleet::new();
     let shop = ObjectKey::cluster("shop");
     let other = object("v1", "Namespace", "", "other");
@@ -258,9 +257,8 @@ async fn a_placement_is_told_by_what_it_held_at_its_last_look() {
     assert_eq!(fleet.change(of, 2).await, (vec![], vec![]));
 }
 
-/// If somebody deletes a snapshot, this wakes those that use it.
 #[tokio::test]
-async fn a_snapshot_that_goes_wakes_who_uses_it() {
+async fn deleted_snapshot_wakes_placements_and_bindings_that_use_it() {
     let mut fleet = Fleet::new();
     let of: ClusterResourceOverride = fleet.of("", cluster_selector("", "Namespace", "shop"));
     fleet.change(of, 0).await;
@@ -280,7 +278,7 @@ async fn a_snapshot_that_goes_wakes_who_uses_it() {
 }
 
 #[tokio::test]
-async fn a_look_reads_what_can_matter_to_it() {
+async fn reconcile_reads_only_overrides_that_may_apply() {
     let mut fleet = Fleet::new();
     let mut add = |namespace: &str, name: String, spec: Value| {
         let mut of: ResourceOverride = fleet.of(namespace, spec);
@@ -310,7 +308,7 @@ async fn a_look_reads_what_can_matter_to_it() {
 
 /// The content is read only if it has changed, or if an override may apply to it.
 #[test]
-fn what_is_held_is_read_once() {
+fn unchanged_placement_content_is_not_read_again() {
     let fleet = Fleet::new();
     let shop = ObjectKey::cluster("shop");
     let mut reads = 0;
@@ -323,10 +321,10 @@ fn what_is_held_is_read_once() {
     }
 }
 
-/// A rejection wakes the placements that the override applies to, and delivery where it is in use. It does so only
-/// once, and not for placements that only another version applies to.
+/// A failure to store a version wakes the placements that the override applies to, and the bindings that use it. The
+/// same failure wakes nothing a second time.
 #[tokio::test]
-async fn that_a_version_is_not_stored_is_told_once() {
+async fn repeated_store_failure_wakes_placements_only_once() {
     let rejected = |why: &str| ApiError::Rejected(why.to_owned());
     let mut fleet = Fleet::new();
     let of: ClusterResourceOverride = fleet.of("", cluster_selector("", "Namespace", "shop"));
@@ -372,7 +370,7 @@ async fn that_a_version_is_not_stored_is_told_once() {
         assert!(why().ends_with(error.message()), "{}", why());
     }
     assert_eq!(fleet.queues.bindings.len(), 1);
-    // Another version is tried separately, and so is another override of the same name.
+    // The failure doesn't apply to another generation, or to another override of the same name.
     for (generation, uid) in [(Some(9), "u"), (of.metadata.generation, "v")] {
         let mut other = of.clone();
         other.metadata.generation = generation;

@@ -44,11 +44,11 @@ use crate::caches::overrides::cached::Cached;
 /// Index of override snapshots: the key of their override.
 pub(crate) const BY_PARENT: &str = "parent";
 
-/// What changes trigger.
+/// Provides the change handlers for overrides and their snapshots.
 pub trait Triggers {
-    /// For overrides.
+    /// Handles changes of overrides.
     fn overrides<K: Cached>(&self, asking: &Asking, snapshots: &Cache<K::Snapshot>) -> OnChange<K>;
-    /// For snapshots of overrides.
+    /// Handles changes of override snapshots.
     fn override_snapshot<K: Cached>(
         &self,
         asking: &Asking,

@@ -55,7 +55,6 @@ pub(crate) fn beyond(of: &ObjectKey, named: impl Iterator<Item = ObjectKey>) -> 
     indexes.max().map_or(0, |index| index + 1)
 }
 
-/// The relevant facts about a snapshot.
 pub(crate) fn facts<K: Kind>(of: Option<&K>, snapshot: &K::Snapshot, in_use: bool) -> Facts {
     let uid = of.and_then(|of| of.meta().uid.as_deref());
     let owners = snapshot.owner_references();
@@ -124,15 +123,15 @@ mod tests {
     }
 
     #[test]
-    fn the_version_that_counts() {
+    fn newest_snapshot_is_reused_or_gets_the_next_free_index() {
         let made = |value: &str, index| snapshot(&of(value), index);
-        // An object of nobody or of somebody else with such a name. Its content does not matter.
+        // A foreign object that has the name of a snapshot. Its content does not matter.
         let planted = |value: &str, index| {
             let mut planted = made(value, index);
             planted.metadata.labels = None;
             planted
         };
-        // The current version, the snapshots, the snapshot that takes effect, and whether it still has to be created.
+        // Columns: current version, existing snapshots, effective snapshot, whether it still has to be created.
         let rows = [
             ("1", vec![], "o-0", true),
             ("1", vec![made("1", 0)], "o-0", false),
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn no_snapshot_takes_a_name_that_a_binding_has() {
+    fn new_snapshot_index_exceeds_those_that_bindings_refer_to() {
         let of = ObjectKey::namespaced("web", "o");
         for (named, expected) in [
             (&[][..], 0),
@@ -174,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_without_a_snapshot_is_foreseen() {
+    fn resolve_with_pending_includes_versions_without_a_snapshot() {
         let web = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
         let objects = [ObjectId::of(&web)];
         let placement = ObjectKey::cluster("web");

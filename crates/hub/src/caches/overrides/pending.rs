@@ -80,7 +80,7 @@ impl Overrides {
         same.map(|noted| noted.failure.clone()).unwrap_or_default()
     }
 
-    /// A snapshot that does not exist.
+    /// Describes why a snapshot is missing.
     pub(crate) fn missing(&self, key: ObjectKey) -> Missing {
         let pending = self.due(&key);
         Missing {

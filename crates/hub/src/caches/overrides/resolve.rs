@@ -42,7 +42,8 @@ impl Overrides {
         self.resolved(placement, (seen.made, seen.pending), bindings, clusters)
     }
 
-    /// How they will apply once each has a snapshot, and which ones have none yet.
+    /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
+    /// yet.
     #[must_use]
     pub fn resolve_with_pending(
         &self,
@@ -151,7 +152,7 @@ impl Overrides {
         named_by(spec).into_iter().map(version).collect()
     }
 
-    /// The same, with the binding's own copies in the place of deleted snapshots.
+    /// Like [`Self::versions_of`], but uses the binding's own copies of deleted snapshots.
     #[must_use]
     pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
         let keys = named_by(&binding.spec).into_iter();

@@ -58,8 +58,8 @@ pub fn placed<'a>(placement: &'a Placement, key: &'a ObjectKey, labels: &'a Labe
     }
 }
 
-/// None if the status is not about the current spec or leaves something out, or if there are envelopes, because the
-/// status does not show their content.
+/// Returns the objects that the status lists. Returns `None` if the status is outdated or incomplete, or lists
+/// envelopes, whose content it does not show.
 fn objects<'a>(placement: &Placement, status: &'a PlacementStatus) -> Option<Vec<ObjectId<'a>>> {
     let mut conditions = status.conditions.iter().flatten();
     let is_decided = conditions.any(|condition| {
@@ -132,7 +132,7 @@ fn chosen<K: Kind>(overrides: &Cache<K>, placement: &Placed<'_>) -> Vec<Meant> {
 pub(crate) struct Due(Arc<Mutex<HashMap<ObjectKey, Instant>>>);
 
 impl Due {
-    /// There is a new version.
+    /// Schedules the check for a new version.
     pub(crate) fn note(&self, key: &ObjectKey) {
         self.lock()
             .insert(key.clone(), clock::monotonic() + SETTLED);

@@ -24,7 +24,7 @@ use super::{FleetDemand, Occasion, is_same};
 use crate::caches::addons::name_of;
 use crate::decisions::Decision;
 
-/// How long a delivery waits for decisions. After that it reports whom it waits for, and retries.
+/// How long a delivery waits for decisions. After that, it reports which placements it waits for, and retries.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// How long a new placement that fails holds up deletions of objects that it does not name.
 const FIRST_RETRIES: Duration = Duration::from_mins(5);
@@ -32,7 +32,7 @@ const FIRST_RETRIES: Duration = Duration::from_mins(5);
 const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
 
 impl FleetDemand {
-    /// Adds what each placement wants of the objects.
+    /// Records, for each object, which placements want it.
     pub(super) async fn add_wants(
         &self,
         ids: &[ManifestId],
@@ -236,7 +236,7 @@ impl FleetDemand {
     }
 }
 
-/// Also true if the status lists only some resources.
+/// Whether a placement may select envelopes. Also true if its status lists only some resources.
 fn may_have_envelopes(placement: &Placement) -> bool {
     let mut selected = selected_before(placement).iter();
     selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))

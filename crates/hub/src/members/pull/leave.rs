@@ -26,8 +26,8 @@ use crate::caches::BY_CLUSTER;
 use crate::pull::abandon::abandon;
 use crate::worker::Next;
 
-/// How long an agent may make no progress if somebody said that the hub need not wait for it. The hub can't probe an
-/// agent, and its heartbeats may be much less frequent than this.
+/// How long an agent may make no progress if a user has told the hub not to wait for it. The hub can't probe an agent,
+/// and its heartbeats may be much less frequent than this.
 const GRACE: Duration = Duration::from_secs(30);
 /// How often the cluster of such an agent is reconciled.
 const FORCED_PERIOD: Duration = Duration::from_secs(5);
@@ -46,7 +46,7 @@ impl Members {
         if !is_gone && !given_up {
             return self.ask_agent(cluster, purges).await;
         }
-        // It has left before it removed everything.
+        // The agent left before it had removed everything.
         let is_left = purges && is_gone && self.has_left(&name);
         if is_left && self.has_credentials(&name) {
             let problem = self.reach(&name).await;
@@ -55,7 +55,7 @@ impl Members {
             }
         }
         if (!is_gone || is_left) && !self.has_given_up(&name) {
-            // The message comes first: after it, delivery releases the bindings.
+            // Report first: afterwards delivery releases the bindings.
             let how = if is_left {
                 "Leaving without a purge: the cluster's agent had already left, and the hub can't reach the cluster"
                     .to_owned()
@@ -71,7 +71,7 @@ impl Members {
         self.let_go_of_namespace(&name).await
     }
 
-    /// The agent is no longer in the way: deletes what the hub had created for it, then the MemberCluster.
+    /// Once the agent is gone, deletes what the hub created for it, and then releases the MemberCluster.
     async fn let_go_of_namespace(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
             return Ok(Next::Event);
@@ -272,15 +272,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_agent_is_not_waited_for_once_nothing_comes_of_it() {
+    fn agent_without_progress_is_stuck_after_the_grace_period() {
         let start = clock::monotonic();
         let mut reported = None;
-        // At that second: the remaining Works, and whether the hub gives up the agent.
+        // Columns: second, remaining Works, whether the agent counts as stuck.
         for (second, works, expected) in [
             (0, 3, false),
             (29, 3, false),
             (30, 3, true),
-            // It makes progress after all.
+            // Progress restarts the grace period.
             (31, 2, false),
             (60, 2, false),
             (61, 2, true),

@@ -1,7 +1,7 @@
 //! Member clusters in pull mode: creates what an agent needs on the hub, and reads its reports.
 //!
-//! A join costs five writes of objects and one of the status. ReadyToJoin is written separately only if the agent
-//! takes its time.
+//! A join costs five writes of objects and one of the status. ReadyToJoin is written separately only if the agent is
+//! slow to join.
 
 pub mod leave;
 mod namespace;
@@ -31,7 +31,7 @@ use crate::worker::Next;
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
 const ARRIVAL: Duration = Duration::from_secs(2);
-/// The same while the agents of other clusters arrive.
+/// Like [`ARRIVAL`], while the agents of other clusters are joining.
 const LATE_ARRIVAL: Duration = Duration::from_secs(60);
 /// Number of missed heartbeats after which an agent counts as silent.
 const MISSED: u32 = 3;
@@ -117,7 +117,8 @@ impl Members {
         })
     }
 
-    /// How much longer an agent may take. While those of other clusters keep arriving, it is probably on its way, too.
+    /// How much longer an agent may take to join. While the agents of other clusters keep joining, it is probably about
+    /// to join, too.
     fn time_to_arrive(&self, waited: Duration, now: Instant) -> Option<Duration> {
         let last = self.last_arrival.lock().filter(|_| waited < LATE_ARRIVAL);
         let quiet = last.map_or(waited, |last| {
@@ -126,7 +127,8 @@ impl Members {
         ARRIVAL.checked_sub(quiet).filter(|left| !left.is_zero())
     }
 
-    /// Creates everything that the agent needs. None if it exists; otherwise what that waits for.
+    /// Creates everything that the agent needs. Returns `None` if all of it exists, or else what the hub is waiting
+    /// for.
     pub(super) async fn prepare(
         &self,
         cluster: &MemberCluster,

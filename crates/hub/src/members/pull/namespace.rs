@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_namespace_tells_what_holds_it() {
+    fn blocked_namespace_deletion_is_explained_from_its_conditions() {
         let condition = |type_: &str, status: &str, message: &str| json!({ "type": type_, "status": status, "message": message });
         let content = "Some resources are remaining: works has 1 resource instances";
         let finalizers =
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_is_this_clusters_or_an_earlier_ones() {
+    fn owner_uid_tells_this_cluster_from_an_earlier_one() {
         let mut cluster = MemberCluster::default();
         cluster.metadata.uid = Some("u1".into());
         for (owner, expected) in [

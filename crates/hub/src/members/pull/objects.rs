@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_lies_in_the_members_namespace_and_belongs_to_the_cluster() {
+    fn agent_objects_are_in_the_member_namespace_and_cluster_owned() {
         let cluster = cluster("User");
         let all = [
             role(&cluster).metadata,
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_may_write_its_works_and_its_report_alone() {
+    fn agent_role_grants_only_the_rights_an_agent_needs() {
         let rules = role(&cluster("User")).rules.unwrap();
         let may = |verb: &str, group: &str, resource: &str| {
             let has =
@@ -266,13 +266,13 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_of_another_role_is_known() {
+    fn role_binding_with_a_different_role_is_detected() {
         let wanted = role_binding(&cluster("User"));
         let given = |kind: &str, name: &str| {
             let mut live = wanted.clone();
             live.role_ref.kind = kind.to_owned();
             live.role_ref.name = name.to_owned();
-            // Who is in it, and how it is marked, is another matter.
+            // The subjects and labels don't affect the result.
             live.subjects = None;
             live.metadata.labels = None;
             live
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn subjects_are_what_the_server_makes_of_them() {
+    fn subjects_get_the_api_group_that_the_server_defaults() {
         for (kind, group) in [
             ("User", Some(RBAC)),
             ("Group", Some(RBAC)),
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_of_an_earlier_cluster_changes_hands() {
+    fn namespace_of_an_earlier_cluster_gets_the_new_owner() {
         let (wanted, mut old) = (namespace(&cluster("User")), cluster("User"));
         old.metadata.uid = Some("u0".into());
         let mut live = namespace(&old).metadata;

@@ -57,7 +57,7 @@ fn reason(status: &MemberClusterStatus, type_: &str) -> String {
 }
 
 #[test]
-fn what_the_agent_says_is_copied_about_the_clusters_generation() {
+fn agent_conditions_are_copied_with_the_cluster_generation() {
     let status = known().status.unwrap();
     assert_eq!(reason(&status, "Joined"), "MemberClusterJoined");
     assert_eq!(reason(&status, "ReadyToJoin"), "MemberClusterReadyToJoin");
@@ -78,12 +78,12 @@ fn what_the_agent_says_is_copied_about_the_clusters_generation() {
             condition.type_
         );
     }
-    // The agent's clock does not matter.
+    // The heartbeat has the hub's time, not the agent's.
     assert_eq!(agent.last_received_heartbeat, Some(Time(at(100))));
 }
 
 #[test]
-fn what_is_worth_a_write() {
+fn only_significant_changes_and_due_heartbeats_are_written() {
     let edit = |pointer: &'static str, value: Value| {
         report(|status| *status.pointer_mut(pointer).unwrap() = value)
     };
@@ -164,7 +164,7 @@ fn what_is_worth_a_write() {
 }
 
 #[test]
-fn after_a_restart_nothing_is_written_before_something_is_heard() {
+fn restarted_hub_writes_no_status_before_the_first_heartbeat() {
     let report = report(|_| {});
     let facts = Facts {
         last_heartbeat: None,
@@ -174,7 +174,7 @@ fn after_a_restart_nothing_is_written_before_something_is_heard() {
 }
 
 #[test]
-fn after_a_restart_a_heartbeat_alone_is_not_written_at_once() {
+fn restarted_hub_delays_heartbeat_only_status_writes() {
     let report_of = report;
     let report = report(|_| {});
     let restarted = |report, last_heartbeat| Facts {
@@ -191,7 +191,7 @@ fn after_a_restart_a_heartbeat_alone_is_not_written_at_once() {
 }
 
 #[test]
-fn an_agent_that_falls_silent_is_unreachable_and_has_not_left() {
+fn silent_agent_is_unreachable_but_stays_joined() {
     let report = report(|_| {});
     let facts = Facts {
         silent: Some(Duration::from_secs(180)),
@@ -202,9 +202,9 @@ fn an_agent_that_falls_silent_is_unreachable_and_has_not_left() {
     assert_eq!(reason(&next, "Joined"), "MemberClusterJoined");
 }
 
-/// After a restart, a report from before the agent became silent counts for nothing.
+/// A restarted hub ignores a report from before the agent became silent.
 #[test]
-fn after_a_restart_a_silent_agent_stays_unreachable_until_it_is_heard() {
+fn silent_agent_stays_unreachable_after_a_hub_restart() {
     let report = report(|_| {});
     let silent = Facts {
         silent: Some(Duration::from_secs(180)),
@@ -221,7 +221,7 @@ fn after_a_restart_a_silent_agent_stays_unreachable_until_it_is_heard() {
 }
 
 #[test]
-fn a_report_that_is_gone_is_not_good_news() {
+fn deleted_report_makes_health_unknown_and_then_unreachable() {
     let gone = Facts {
         report: None,
         wanted_generation: None,
@@ -240,7 +240,7 @@ fn a_report_that_is_gone_is_not_good_news() {
     };
     let next = desired(&cluster(Some(next)), &silent, at(280)).unwrap();
     assert_eq!(reason(&next, "Healthy"), "MemberClusterUnreachable");
-    // The hub has created a new one, which has no report yet.
+    // The hub has recreated the InternalMemberCluster, which has no report yet.
     let empty = InternalMemberClusterStatus::default();
     let anew = Facts {
         wanted_generation: Some(1),
@@ -253,7 +253,7 @@ fn a_report_that_is_gone_is_not_good_news() {
 }
 
 #[test]
-fn without_an_agent_the_cluster_is_ready_or_says_why_not() {
+fn cluster_without_an_agent_reports_whether_it_can_join() {
     let nothing = Facts {
         report: None,
         wanted_generation: None,
@@ -276,7 +276,7 @@ fn without_an_agent_the_cluster_is_ready_or_says_why_not() {
 }
 
 #[test]
-fn an_agent_has_left_when_it_says_so_of_what_it_is_told_now() {
+fn agent_has_left_only_if_reported_for_the_current_generation() {
     let said = |status: &str, generation: i64| {
         report(|report| {
             let joined = &mut report["agentStatus"][0]["conditions"][0];
@@ -286,7 +286,7 @@ fn an_agent_has_left_when_it_says_so_of_what_it_is_told_now() {
     };
     for (status, generation, expected) in [
         ("True", 7, Some(true)),
-        // It has not processed the change yet, and still applies its Works.
+        // The agent has not processed the change yet, and still applies its Works.
         ("True", 6, Some(true)),
         ("False", 7, Some(false)),
         ("False", 6, None),

@@ -28,7 +28,7 @@ use super::super::simulate::holds;
 use super::super::{HubState, Rendered, variants};
 use super::{Identity, Manifests, identity};
 
-/// What the hub's state does not contain.
+/// The facts that [`HubState`] does not contain.
 #[derive(Default)]
 pub(super) struct Earlier {
     /// The snapshots that clusters have, by name. The latest one may be missing if it equals the selection.
@@ -85,7 +85,7 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
             .map(|content| (content, delivered(live, member, binding, content)))
             .collect();
         let mut loss = loss(binding, &had, change, earlier);
-        // An agent replaces no Job.
+        // An agent never recreates a Job.
         let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| is_push(member) || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty()).then_some(loss));
@@ -267,7 +267,7 @@ fn by_identity(manifests: &[Arc<Manifest>]) -> ByIdentity<'_> {
 struct Judge<'a> {
     /// The cause for all objects.
     removal: Option<Cause>,
-    /// See [`Earlier::found`].
+    /// Index of [`Earlier::found`].
     found: Option<ByIdentity<'a>>,
     /// The next version before overrides.
     selected: ByIdentity<'a>,
@@ -304,9 +304,9 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// Whether the hub's object was created anew with other content, which the cluster may refuse as an update. For
-    /// a Job, only its template counts.
-    /// `stored` is the earlier version before overrides, and `had` the same after them.
+    /// Whether the hub's object was recreated with different content, which the cluster may reject as an update. For a
+    /// Job, only its template counts. `stored` is the earlier version before overrides, and `had` is that version after
+    /// them.
     fn replaces(&self, stored: &Manifest, had: &Manifest) -> bool {
         let id = identity(&stored.id);
         let (Some(selected), Some(target)) = (self.selected.get(&id), self.target.get(&id)) else {

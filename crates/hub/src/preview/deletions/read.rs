@@ -65,7 +65,7 @@ pub async fn read(
     Ok(Deletions { objects, warnings })
 }
 
-/// Rendering for a large fleet takes seconds.
+/// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.
 async fn compute<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
@@ -178,7 +178,8 @@ async fn others(
     Ok((others, unread))
 }
 
-/// The placements of both scopes. A user who may not list all ResourcePlacements gets those beside the own one.
+/// The placements of both scopes. A user who may not list all ResourcePlacements gets those in the namespace of the
+/// previewed one.
 async fn existing(
     client: &Client,
     live: &HubState,

@@ -143,7 +143,7 @@ impl Scene {
 const NOTHING: [&str; 0] = [];
 
 #[test]
-fn an_object_that_is_no_longer_selected_is_deleted_and_data_comes_first() {
+fn deselected_objects_are_deleted_with_data_listed_first() {
     let mut scene = Scene::of(&[namespace(), config(), claim()]);
     assert_eq!(scene.lines(), NOTHING);
     scene.select(&[namespace()], "first");
@@ -163,14 +163,14 @@ fn an_object_that_leaves_an_envelope_is_deleted() {
 }
 
 #[test]
-fn another_version_of_a_kind_deletes_nothing() {
+fn changing_the_api_version_deletes_nothing() {
     let mut scene = Scene::of(&[config()]);
     scene.select(&[with(config(), "apiVersion", json!("v2"))], "first");
     assert_eq!(scene.lines(), NOTHING);
 }
 
 #[test]
-fn an_object_is_handed_over_only_where_another_placement_wants_it() {
+fn object_is_handed_over_only_where_another_placement_wants_it() {
     let mut scene = Scene::of(&[namespace(), claim()]);
     scene.select(&[namespace()], "first");
     scene.add_other("a", &[claim()]);
@@ -179,7 +179,7 @@ fn an_object_is_handed_over_only_where_another_placement_wants_it() {
 }
 
 #[test]
-fn an_override_of_type_delete_counts_until_it_is_rolled_out() {
+fn delete_override_is_listed_until_it_is_rolled_out() {
     let mut scene = Scene::of(&[namespace(), claim()]);
     scene.add_override();
     assert_eq!(scene.lines(), ["delete data a override DATA"]);
@@ -190,14 +190,14 @@ fn an_override_of_type_delete_counts_until_it_is_rolled_out() {
     permission::grant(binding, overrides.effect(&binding.spec));
     assert_eq!(scene.lines(), NOTHING);
 
-    // The binding names the same override, but earlier labels gave it another effect.
+    // The binding refers to the same override, but the cluster's earlier labels gave it a different effect.
     let binding = Arc::make_mut(&mut scene.live.picture.bindings[0]);
     permission::grant(binding, Some(permission::Effect::Nothing));
     assert_eq!(scene.lines(), ["delete data a override DATA"]);
 }
 
 #[test]
-fn a_namespace_stays_with_what_outlives_the_placement() {
+fn namespace_is_kept_if_it_contains_kept_objects() {
     let mut kept = claim();
     kept["metadata"]["annotations"] = json!({labels::KEEP: "true"});
     let database = |when_deleted: &str| {
@@ -219,7 +219,7 @@ fn a_namespace_stays_with_what_outlives_the_placement() {
 }
 
 #[test]
-fn a_namespace_waits_for_the_objects_of_another_placement() {
+fn namespace_deletion_waits_for_objects_of_another_placement() {
     let mut scene = Scene::of(&[namespace()]);
     scene.deselect_b();
     scene.add_other("b", &[claim()]);
@@ -227,7 +227,7 @@ fn a_namespace_waits_for_the_objects_of_another_placement() {
 }
 
 #[test]
-fn protection_holds_what_its_level_covers() {
+fn protection_level_decides_which_deletions_are_held() {
     let mut scene = Scene::of(&[config(), claim()]);
     scene.annotate(labels::DELETION_PROTECTION, "true");
     scene.earlier.found = Some(manifests(&[config()], "first").into());
@@ -253,7 +253,7 @@ fn a_deleted_placement_deletes_its_objects_unless_it_abandons_them() {
 }
 
 #[test]
-fn a_pending_removal_counts_until_the_cluster_is_selected_again() {
+fn pending_removal_is_listed_unless_the_cluster_is_reselected() {
     let mut scene = Scene::of(&[claim()]);
     let binding = scene.binding_b();
     binding.metadata.deletion_timestamp = Some(Time(NOW));
@@ -279,7 +279,7 @@ fn a_cluster_that_leaves_loses_objects_only_in_a_purge() {
 }
 
 #[test]
-fn a_cluster_that_is_behind_its_binding_still_has_the_earlier_objects() {
+fn deletions_include_objects_of_the_version_a_cluster_still_runs() {
     let mut scene = Scene::of(&[config()]);
     scene.select(&[config(), claim()], "first");
     let content = scene.content(&LatestSnapshot::default());
@@ -294,7 +294,7 @@ fn a_cluster_that_is_behind_its_binding_still_has_the_earlier_objects() {
 }
 
 #[test]
-fn only_a_new_object_with_another_immutable_field_is_recreated() {
+fn only_a_new_uid_with_changed_immutable_fields_recreates_objects() {
     let deployment = |selector: &str, replicas: u8| {
         let spec = json!({"selector": selector, "replicas": replicas});
         with(object("Deployment", "app"), "spec", spec)

@@ -86,7 +86,7 @@ pub(in crate::preview) struct Hub {
     pub(super) bindings: BTreeMap<String, Binding>,
     pub(super) clusters: Vec<Arc<MemberCluster>>,
     pub(super) silent: BTreeSet<String>,
-    /// An override on the clusters of that environment; the patch.
+    /// An override: the environment of the clusters that it applies to, and its patch.
     pub(super) overridden: Option<(&'static str, Value)>,
     pub(super) now: Timestamp,
 }
@@ -241,7 +241,7 @@ impl Hub {
             .collect()
     }
 
-    /// A cluster gets its assigned content, if that can be built. The result and the message are those of delivery.
+    /// Delivers the assigned content to a cluster, if it can be built. The status is the one that delivery would write.
     pub(super) fn arrive(&mut self, name: &str, latest: &LatestSnapshot) {
         let refused = {
             let binding = &self.bindings[name];

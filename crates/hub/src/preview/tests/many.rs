@@ -23,7 +23,7 @@ use super::hub::*;
 
 const MANY: usize = 1500;
 const ZONES: [&str; 5] = ["north", "east", "south", "west", "sea"];
-/// What a placement may take in all (docs/design.md#size-of-a-status).
+/// The size limit of a whole placement (docs/design.md#size-of-a-status).
 const MEBIBYTE: usize = 1024 * 1024;
 
 fn zone(number: usize) -> &'static str {
@@ -42,7 +42,7 @@ fn decide(hub: &Hub) -> PlacementPlan {
     plan(&hub.live().picture)
 }
 
-/// As delivery says it.
+/// The conditions that delivery writes for a ready binding.
 fn ready(binding: &Binding) -> Vec<Condition> {
     let said = [
         (Stage::RolloutStarted, "RolloutStarted"),
@@ -152,7 +152,7 @@ fn a_plan_for_the_bound_clusters_equals_one_for_the_whole_fleet() {
 }
 
 #[test]
-fn everything_everywhere() {
+fn pick_all_on_a_large_fleet_stays_within_size_limits() {
     let mut hub = hub(&Value::Null);
     let plan = carry_out(&mut hub);
     assert!(plan.schedule.fulfilled);
@@ -221,12 +221,12 @@ fn everything_everywhere() {
 }
 
 #[test]
-fn some_of_them_spread() {
+fn pick_n_spreads_a_large_fleet_evenly_across_zones() {
     let policy = |number: usize| {
         json!({"placementType": "PickN", "numberOfClusters": number, "topologySpreadConstraints":
             [{"topologyKey": "env", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}]})
     };
-    // Clusters to pick; entries of the policy snapshot that are selected, and that are not.
+    // Columns: clusters to pick, selected entries in the policy snapshot, unselected entries.
     for (number, selected, unselected) in [(600, 600, 20), (990, 990, 10), (1200, 1000, 0)] {
         let hub = hub(&policy(number));
         let plan = decide(&hub);
@@ -269,7 +269,7 @@ fn some_of_them_spread() {
 }
 
 #[test]
-fn a_change_is_played_out_within_the_budget() {
+fn large_rollout_is_simulated_in_steps_within_the_budget() {
     let mut hub = hub(&Value::Null);
     let reported = preview(&hub.live(), NOW).decided.unwrap();
     let steps = |rollout: &super::super::Rollout, kind| -> Vec<usize> {

@@ -46,7 +46,7 @@ const CHANGES: [(&str, Change, &[&str]); 9] = [
 ];
 
 #[tokio::test]
-async fn only_who_selects_an_object_is_woken() {
+async fn change_wakes_only_placements_that_select_the_object() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put("namespaces", "", "api");
@@ -71,9 +71,9 @@ async fn only_who_selects_an_object_is_woken() {
     assert_eq!(later, ["Namespace later"]);
 }
 
-/// Another server, to which the hub's API server forwards requests, adds kinds without a CRD.
+/// An aggregated API server adds and removes kinds without a CRD.
 #[tokio::test]
-async fn kinds_of_another_server_come_and_go() {
+async fn selection_follows_kinds_of_aggregated_api_servers() {
     const SERVERS: &str = "apiservices";
     let f = Fixture::new().await;
     let group = "apiregistration.k8s.io";
@@ -113,7 +113,7 @@ async fn kinds_of_another_server_come_and_go() {
     assert_eq!(f.names("whole", &namespace("web")).await, both);
     f.woken().await;
 
-    // It is no longer available, which changes only its status.
+    // The aggregated server becomes unavailable, which changes only the status of its APIService.
     f.server.create(SERVERS, "", "v1.example.com");
     assert_eq!(f.woken().await, ["p", "whole"]);
 
@@ -126,7 +126,7 @@ async fn kinds_of_another_server_come_and_go() {
 }
 
 #[tokio::test]
-async fn kinds_come_and_go() {
+async fn selection_picks_up_new_kinds_and_fails_on_vanished_ones() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     let scope = json!({"name": "web", "selectionScope": "NamespaceWithResourceSelectors"});
@@ -156,7 +156,7 @@ async fn kinds_come_and_go() {
     let both = ["Namespace web", "Widget web/w"];
     assert_eq!(f.names("p", &named).await, both);
     assert_eq!(f.names("whole", &namespace("web")).await, both);
-    // Only the kind disappears. This must cause nothing but an error.
+    // The kind disappears, but its CRD stays. Selection must fail and not drop the objects.
     f.server.remove_kind("widgets");
     f.resources.inner.discovery.invalidate();
     let outage = f.select("whole", &namespace("web")).await.unwrap_err();
@@ -170,7 +170,7 @@ async fn kinds_come_and_go() {
 }
 
 #[tokio::test]
-async fn a_kind_that_is_gone_leaves_the_selection() {
+async fn deleted_crd_removes_its_objects_from_the_selection() {
     let f = Fixture::new().await;
     f.server.add_kind(WIDGET);
     f.put("namespaces", "", "web");
@@ -194,7 +194,7 @@ async fn a_kind_that_is_gone_leaves_the_selection() {
 }
 
 #[tokio::test]
-async fn a_kind_that_cannot_be_listed_concerns_who_selects_it() {
+async fn forbidden_kind_fails_only_placements_that_select_it() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.server.forbid("secrets", true);
@@ -214,7 +214,7 @@ async fn a_kind_that_cannot_be_listed_concerns_who_selects_it() {
     );
     f.names("other", &json!([term("ClusterRole", &json!({}))]))
         .await;
-    // It does not affect placements that are not known to have selected any of them either.
+    // A placement that never selected a Secret isn't affected either.
     for remembered in [json!([]), before("ConfigMap")] {
         let goes_on = f
             .select_after("never", &namespace("web"), &remembered)
@@ -276,7 +276,7 @@ async fn watches_are_shared_and_end_with_their_last_user() {
         ),
         (2, 0)
     );
-    // Selectors that must be fixed need no watches for kinds that they no longer select.
+    // Invalid selectors need no watches for kinds that they no longer select.
     for (selectors, watches) in [
         (json!([term("ConfigMap", &json!({}))]), 1),
         (
@@ -300,7 +300,7 @@ async fn watches_are_shared_and_end_with_their_last_user() {
 }
 
 #[tokio::test]
-async fn what_nobody_selects_any_more_is_let_go() {
+async fn objects_that_no_placement_selects_are_freed() {
     let f = Fixture::new().await;
     for name in ["a", "b"] {
         f.put("clusterroles", "", name);
@@ -316,9 +316,9 @@ async fn what_nobody_selects_any_more_is_let_go() {
     assert_eq!(f.resources.inner.store.len(), 1);
 }
 
-/// One of several objects can't be read. The others are not stored for a placement that does not use them.
+/// One of several objects can't be read, so the others must not stay in the store.
 #[tokio::test]
-async fn what_was_fetched_in_vain_is_let_go() {
+async fn objects_fetched_for_a_failed_selection_are_freed() {
     let f = Fixture::new().await;
     for name in ["a", "b", "c"] {
         f.put("clusterroles", "", name);

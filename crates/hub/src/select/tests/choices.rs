@@ -6,7 +6,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use super::{Fixture, labelled, term};
 
 #[tokio::test]
-async fn selectors_choose_in_one_namespace() {
+async fn resource_selectors_match_only_in_the_selected_namespace() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put_with(
@@ -51,7 +51,7 @@ async fn selectors_choose_in_one_namespace() {
     f.woken().await;
     f.put("configmaps", "web", "b");
     assert_eq!(f.woken().await, Vec::<String>::new());
-    // The Endpoints belong to a Service.
+    // The Endpoints are skipped once a Service of the same name exists.
     f.put("services", "web", "e");
     f.until_woken("p").await;
     assert_eq!(f.names("p", &selectors).await, &all[..3]);
@@ -60,9 +60,8 @@ async fn selectors_choose_in_one_namespace() {
     assert!(f.user_error(&selectors).await.contains("no such namespace"));
 }
 
-/// The objects that are selected together with a Namespace, and how objects are chosen.
 #[tokio::test]
-async fn scopes_and_choices() {
+async fn selectors_match_by_name_label_and_selection_scope() {
     let f = Fixture::new().await;
     let team = |team: &str| json!({"labels": {"team": team}});
     let gone = json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
@@ -179,7 +178,7 @@ async fn scopes_and_choices() {
     for (what, selectors, expected) in rows {
         assert_eq!(f.names("p", &json!(selectors)).await, expected, "{what}");
     }
-    // Objects that are not selected with the Namespace don't matter.
+    // With NamespaceOnly, changes inside the Namespace don't wake the placement.
     f.names("p", &json!([only()])).await;
     f.woken().await;
     f.put("configmaps", "web", "a");
@@ -187,9 +186,9 @@ async fn scopes_and_choices() {
 }
 
 #[tokio::test]
-async fn what_the_user_has_to_mend() {
+async fn invalid_selectors_return_errors_that_name_the_problem() {
     let f = Fixture::with(ApiFilter::default().reserving("infra")).await;
-    // The same object in another version.
+    // Serve ClusterRoles in a second version, so that two selectors can match the same object.
     let old = (
         "rbac.authorization.k8s.io",
         "v1beta1",

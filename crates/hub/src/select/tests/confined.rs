@@ -28,7 +28,7 @@ async fn fixture(allowed: &str) -> Fixture {
 }
 
 #[tokio::test]
-async fn what_a_namespaced_placement_may_select() {
+async fn namespaced_placement_selects_only_allowed_kinds_in_its_namespace() {
     let f = fixture("").await;
     let placement = ObjectKey::namespaced("web", "p");
     for (what, selectors, expected) in [
@@ -150,7 +150,7 @@ async fn what_a_namespaced_placement_may_select() {
 }
 
 #[tokio::test]
-async fn changes_elsewhere_wake_nobody() {
+async fn change_wakes_only_placements_in_the_same_namespace() {
     let f = fixture("").await;
     let selectors = json!([term("ConfigMap", &json!({"name": "a"}))]);
     for placement in [
@@ -197,7 +197,7 @@ fn a_selector() -> impl Strategy<Value = Value> {
 /// For any selectors and permissions, a namespaced placement gets only objects in its own namespace, of namespaced
 /// kinds.
 #[test]
-fn nothing_outside_is_ever_selected() {
+fn namespaced_placement_never_selects_outside_its_namespace() {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -230,7 +230,7 @@ fn nothing_outside_is_ever_selected() {
             Ok(())
         });
         result.unwrap();
-        // The table shows that it can select something; this shows that these did.
+        // Check that the fixture can select something, so that the property doesn't hold trivially.
         let own = json!([term("ConfigMap", &json!({}))]);
         let placement = ObjectKey::namespaced("web", "p");
         let selected = runtime

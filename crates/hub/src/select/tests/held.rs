@@ -1,4 +1,4 @@
-//! What the decision about a deleted object costs, and whom it believes.
+//! How many requests the decision about a deleted object costs, and that it trusts the API server over the watch.
 
 use std::sync::Arc;
 
@@ -63,7 +63,7 @@ async fn the_deletion_of_a_custom_object_costs_one_request() {
 }
 
 #[tokio::test]
-async fn an_object_stays_although_the_watch_of_definitions_is_behind() {
+async fn object_deleted_with_its_crd_stays_despite_a_lagging_watch() {
     for (field, value) in [
         ("deletionTimestamp", "2026-01-01T00:00:00Z"),
         ("uid", "another"),

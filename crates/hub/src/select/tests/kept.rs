@@ -16,7 +16,7 @@ use super::super::Known;
 use super::{Fixture, WIDGET, labelled, namespace, term};
 
 impl Fixture {
-    /// As the placement's actor asks.
+    /// Selects through the cache of selections, as the placement's actor does.
     pub(super) async fn selected(&self, placement: &str, selectors: &Value) -> Known {
         let terms: Vec<ResourceSelectorTerm> = serde_json::from_value(selectors.clone()).unwrap();
         loop {
@@ -29,7 +29,7 @@ impl Fixture {
         }
     }
 
-    /// Number of real selections since the last call.
+    /// Number of uncached selections since the last call.
     fn looks(&self) -> usize {
         self.resources
             .inner
@@ -88,7 +88,7 @@ async fn nothing_is_selected_again_without_a_change() {
     );
     f.selected("api", &namespace("api")).await.outcome.unwrap();
     assert_eq!(f.looks(), 1, "it is no affair of the other");
-    // With other selectors, and after the placement was forgotten.
+    // Other selectors, or a forgotten placement, need a new selection.
     f.selected("web", &namespace("api")).await.outcome.unwrap();
     assert_eq!(f.looks(), 1);
     f.resources.forget(&ObjectKey::cluster("web"));
@@ -96,9 +96,8 @@ async fn nothing_is_selected_again_without_a_change() {
     assert_eq!(f.looks(), 1);
 }
 
-/// While a kind can't be listed, not every reconcile sends a request.
 #[tokio::test]
-async fn what_failed_is_tried_in_its_time() {
+async fn failed_selection_is_not_retried_before_its_backoff_ends() {
     let f = Fixture::new().await;
     f.server.add_kind(WIDGET);
     f.put("namespaces", "", "web");
@@ -241,9 +240,8 @@ async fn walk(steps: Vec<Step>) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 6, max_shrink_iters: 20, ..ProptestConfig::default() })]
 
-    /// The valid selection always matches the objects, whatever changes.
     #[test]
-    fn every_change_is_followed(steps in prop::collection::vec(a_step(), 1..16)) {
+    fn cached_selection_follows_any_sequence_of_changes(steps in prop::collection::vec(a_step(), 1..16)) {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()

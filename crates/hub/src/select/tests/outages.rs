@@ -8,7 +8,7 @@ use super::{Fixture, WIDGET, namespace};
 /// The conversion webhook of a kind is down. This stops only the placements that select objects of the kind, not
 /// others that select whole namespaces.
 #[tokio::test]
-async fn a_kind_that_cannot_be_converted_stops_who_selects_it() {
+async fn conversion_failure_stops_only_placements_that_select_the_kind() {
     let f = Fixture::new().await;
     f.server.add_kind(WIDGET);
     for name in ["web", "api"] {
@@ -48,7 +48,7 @@ fn widget(group: &str) -> Value {
 
 /// After a restart there are no watches yet. The selected resources in the status show that a kind is missing.
 #[tokio::test]
-async fn a_kind_that_is_not_offered_yet_is_waited_for() {
+async fn selection_waits_for_a_previously_selected_kind_to_be_served() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     let established = |yes: &str| {

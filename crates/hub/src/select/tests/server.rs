@@ -102,7 +102,7 @@ impl Server {
         state.tell(plural, "DELETED", &object);
     }
 
-    /// Changes an object without telling the watches, as if they were behind.
+    /// Changes an object without notifying the watches, as if they were behind.
     pub fn change_unseen(&self, plural: &str, name: &str, change: impl FnOnce(&mut Value)) {
         let key = (plural.to_owned(), String::new(), name.to_owned());
         change(self.state.lock().unwrap().objects.get_mut(&key).unwrap());
@@ -127,7 +127,7 @@ impl Server {
         }
     }
 
-    /// Whether objects of a name, of whatever kind, can't be read one by one.
+    /// Sets whether a GET of any object with this name is forbidden.
     pub fn forbid_reading(&self, name: &str, yes: bool) {
         let mut state = self.state.lock().unwrap();
         if yes {
@@ -137,7 +137,7 @@ impl Server {
         }
     }
 
-    /// The conversion webhook of a kind goes down. Lists fail if they contain an object to convert.
+    /// Sets whether the conversion webhook of a kind is down. If it is, lists that contain an object of the kind fail.
     pub fn break_conversion(&self, plural: &str, yes: bool) {
         let mut state = self.state.lock().unwrap();
         if yes {
@@ -153,7 +153,7 @@ impl Server {
         std::mem::take(&mut self.state.lock().unwrap().requests)
     }
 
-    /// Whether somebody watches a kind.
+    /// Whether a watch of the kind is open.
     pub fn is_watched(&self, plural: &str) -> bool {
         let state = self.state.lock().unwrap();
         let mut open = state.watchers.iter().filter(|(_, to)| !to.is_closed());

@@ -33,9 +33,9 @@ const AUTOSCALERS: Kind = (
     true,
 );
 
-/// Objects from a KubeFleet hub, in another order, and the hash of its snapshot of them.
+/// The file has objects from a KubeFleet hub, in a different order, and the hashes of their snapshots.
 #[test]
-fn a_selection_has_the_hash_that_kubefleet_gives_it() {
+fn selection_hash_matches_kubefleet() {
     let rows: Vec<Value> = serde_json::from_str(include_str!("kubefleet.json")).unwrap();
     for row in &rows {
         let objects = row["objects"].as_array().unwrap().iter().cloned();
@@ -67,7 +67,7 @@ fn snapshot(hash: &str, uid: &str) -> Arc<SnapshotMeta> {
 }
 
 #[tokio::test]
-async fn whoever_made_a_snapshot_of_the_selection_it_stays() {
+async fn snapshot_with_the_same_content_is_reused_in_any_form() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
     f.put("namespaces", "", "web");
@@ -86,7 +86,7 @@ async fn whoever_made_a_snapshot_of_the_selection_it_stays() {
     backwards.reverse();
     backwards[0]["status"] = json!({"stored": "by other rules"});
     let fewer = objects[1..].to_vec();
-    // Hash of the snapshot, its content, whether it contains the selection, and the requests for its objects.
+    // Columns: description, the snapshot's hash, its content, whether it contains the selection, requests.
     let rows = [
         ("KubeFleet's form", both.kubefleet, &fewer, true, 0),
         ("our earlier form", both.earlier, &fewer, true, 0),
@@ -186,7 +186,7 @@ async fn an_upgrade_of_the_hub_makes_no_new_version() {
 }
 
 #[tokio::test]
-async fn what_earlier_rules_left_out_waits_for_the_next_change() {
+async fn content_omitted_by_earlier_rules_waits_for_the_next_change() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
     f.put("namespaces", "", "web");
@@ -303,7 +303,7 @@ async fn replicas_that_an_autoscaler_sets_make_no_new_version() {
             };
             let found = f.resources.hash_in(&key, latest, &second).await.unwrap();
             assert_eq!(found == first.hash, holds, "{what}, {is_known}");
-            // A status is still about the hub's object.
+            // The placed manifest still matches the hub's object, so its status can be copied.
             let mut all = first.manifests.iter();
             let placed = all
                 .find(|manifest| manifest.id.kind == "Deployment")

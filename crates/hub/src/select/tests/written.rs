@@ -13,7 +13,7 @@ fn owned(by: &str, is_controller: bool, uid: &str) -> Value {
 }
 
 #[tokio::test]
-async fn what_controllers_create_is_placed_only_where_it_was_before() {
+async fn controller_created_objects_are_skipped_unless_already_placed() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put_with(
@@ -59,7 +59,7 @@ async fn what_controllers_create_is_placed_only_where_it_was_before() {
 }
 
 #[tokio::test]
-async fn what_other_software_makes_in_each_cluster_is_not_placed() {
+async fn objects_generated_by_cert_manager_and_istio_are_skipped() {
     let f = Fixture::new().await;
     f.server.add_kind(CERTIFICATES);
     f.put("namespaces", "", "web");
@@ -87,7 +87,7 @@ async fn what_other_software_makes_in_each_cluster_is_not_placed() {
 }
 
 #[tokio::test]
-async fn helms_record_is_placed_only_by_name_or_where_it_was_before() {
+async fn helm_release_record_is_skipped_unless_named_or_already_placed() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     let name = "sh.helm.release.v1.web.v1";
