@@ -28,7 +28,7 @@ pub struct Listed {
     pub source_uid: Option<String>,
 }
 
-/// See the module.
+/// The objects in one version of a placement, with the facts that decide whether they may be deleted.
 #[derive(Debug, Default)]
 pub struct Catalog(HashMap<ManifestId, Listed>);
 

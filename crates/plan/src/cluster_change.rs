@@ -10,7 +10,7 @@
 //!
 //! A cluster that reports again after a silence affects all placements, too. Its stored status does not show that,
 //! because in a large fleet the hub writes heartbeats less often than a silence lasts.
-//! [`windlass_hub::heartbeat::ends_silence`] detects it instead.
+//! `windlass_hub::heartbeat::ends_silence` detects it instead.
 //!
 //! The available capacity of a cluster changes all day long. If each of P placements decided again on each change of
 //! C clusters, that would cost P × C² an hour.
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_of_the_module() {
+    fn cluster_changes_are_classified_by_the_placements_they_affect() {
         let (none, all) = (
             ClusterChange::default(),
             ClusterChange {
@@ -203,7 +203,7 @@ mod tests {
                 json!("2026-01-01T00:05:00Z"),
                 none,
             ),
-            // As in a fleet of 5,000 clusters.
+            // A gap of over ten minutes between heartbeat writes is normal in a fleet of 5,000 clusters.
             (
                 format!("{agent}/lastReceivedHeartbeat"),
                 json!("2026-01-01T00:10:20Z"),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_at_properties() {
+    fn property_changes_affect_only_policies_that_use_properties() {
         let term = |part: &str, value: Value| json!({ part: value });
         let selector =
             json!({ "matchExpressions": [{ "name": "n", "operator": "Gt", "values": ["1"] }] });

@@ -6,7 +6,7 @@ use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
 use windlass_api::scoped::Placement;
 use windlass_render::manifest::ManifestId;
 
-/// Whether the selectors of a placement can match an object, without a look at the hub's objects.
+/// Whether the selectors of a placement can match an object, without reading the hub's objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Reach {
@@ -19,7 +19,7 @@ pub enum Reach {
     Direct,
 }
 
-/// See [`Reach`].
+/// Returns whether the selectors of `placement` can match the object, and how directly.
 #[must_use]
 pub fn reach(placement: &Placement, id: &ManifestId) -> Reach {
     let selectors = &placement.spec.resource_selectors;
@@ -81,10 +81,10 @@ fn name_of(term: &ResourceSelectorTerm) -> Option<&str> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Selected {
-    /// It does.
+    /// The selection is known.
     #[default]
     Known,
-    /// It will in a moment.
+    /// The selection will be known in a moment.
     Pending,
     /// The selectors are not valid, so they select nothing new.
     Invalid,
@@ -109,14 +109,14 @@ pub enum Bound {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Picked {
-    /// It does not.
+    /// The policy does not select the cluster.
     #[default]
     No,
-    /// It may, once the cluster is healthy again or its binding can be written.
+    /// The policy may select it, once the cluster is healthy again or its binding can be written.
     Later,
-    /// It does, and the rollout has yet to update the binding.
+    /// The policy selects it, and the rollout has yet to update the binding.
     Behind,
-    /// It does.
+    /// The policy selects the cluster.
     Yes,
 }
 
@@ -135,16 +135,16 @@ pub struct Stake {
     pub is_new: bool,
     /// Its selection has only just begun to fail, so the next attempt may succeed.
     pub has_just_failed: bool,
-    /// The placement has the object now, and it is its own earlier decision that removes it.
+    /// The placement has the object now, and its own earlier decision removes it.
     pub must_confirm: bool,
-    /// The binding.
+    /// Whether the binding for the cluster asks for the object.
     pub bound: Bound,
-    /// The policy.
+    /// Whether the policy selects the cluster.
     pub picked: Picked,
 }
 
 impl Stake {
-    /// Whether the placement wants the object; none: that is not known yet. A placement that fails for good blocks
+    /// Whether the placement wants the object; `None` if that is not known yet. A placement that keeps failing blocks
     /// only objects that it names.
     #[must_use]
     pub fn wants(&self) -> Option<bool> {
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn selectors_reach_only_what_they_can_match() {
+    fn selectors_reach_objects_directly_indirectly_or_not_at_all() {
         use Reach::{Direct, Indirect, No};
         let only = |name, scope| term("Namespace", name, Some(scope));
         // The reach for Namespace shop, Secret shop/s, and Secret other/s.
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_placement_wants_what_it_has_or_will_roll_out() {
+    fn placement_wants_objects_that_it_has_or_will_roll_out() {
         use Bound::{LeftOut, With, Without};
         use Picked::{Behind, Later, No, Yes};
         let rows = [
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_placement_gets_time_to_retry() {
+    fn new_placement_is_undecided_right_after_a_failed_selection() {
         let stake = Stake {
             reach: Reach::Indirect,
             selected: Selected::Failing,
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_placement_blocks_only_what_it_names() {
+    fn failing_placement_blocks_deletion_only_of_objects_it_names() {
         use Selected::{Failing, Invalid, Pending};
         let rows = [
             (Pending, Reach::Indirect, false, None),

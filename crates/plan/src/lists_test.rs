@@ -28,7 +28,7 @@ fn object(name: &str, message: &str, differences: &[(usize, usize)]) -> Manifest
     .unwrap()
 }
 
-/// The status of a binding whose Work says that, with the last condition's message.
+/// The status of a binding whose Work reports these objects, and the message of its last condition.
 fn status(objects: Vec<ManifestCondition>, report_diff: bool) -> (BindingStatus, String) {
     let (type_, said) = if report_diff {
         ("DiffReported", "True")
@@ -67,9 +67,9 @@ fn objects(
         .collect()
 }
 
-/// How many objects of each list remain, and the message about the others.
+/// Checks how many objects remain in the list, and the message about the omitted ones.
 #[test]
-fn messages_are_cut_then_values_then_objects() {
+fn large_lists_truncate_messages_then_values_then_objects() {
     let (kib, cm) = (1024, objects);
     for (about, given, left, cut, said) in [
         ("all is small", cm(100, 10, &[(5, 10)]), 100, false, None),
@@ -102,9 +102,9 @@ fn messages_are_cut_then_values_then_objects() {
     }
 }
 
-/// An agent observes objects again and again, which alone is no reason to write.
+/// An agent updates the observation times regularly. That alone must not cause a write.
 #[test]
-fn what_is_cut_keeps_its_times() {
+fn truncation_does_not_depend_on_observation_times() {
     let at = |time: &str| {
         let mut objects = objects(100, 10, &[(300, 2048); 20]);
         for object in &mut objects {
@@ -130,7 +130,7 @@ proptest! {
 
     /// Whatever the Works contain, the status can be stored, and omitted objects are always mentioned.
     #[test]
-    fn the_status_stays_below_the_bound(
+    fn status_fits_the_size_budget_and_mentions_omissions(
         given in proptest::collection::vec(
             (0usize..20_000, 0usize..4, proptest::collection::vec((0usize..500, 0usize..3000), 0..30)),
             0..30,

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stays_stays_where_it_is() {
+    fn objects_stay_in_their_parts_when_the_selection_changes() {
         let old = [
             manifest("b", 300),
             manifest("c", 300),
@@ -227,18 +227,18 @@ mod tests {
     /// A cluster with an agent recreates objects that move, so only the one that has grown moves, not all the others
     /// in its part.
     #[test]
-    fn few_move_out_of_a_full_part() {
+    fn overfull_part_moves_as_few_objects_as_possible() {
         let workloads: Vec<usize> = vec![2 * 1024; 100];
         let with = |grown: usize| [vec![grown * 1024], workloads.clone()].concat();
         let parts = assign(&with(900), &vec![Some(0); 101]);
         assert_eq!((parts[0].len(), &parts[1]), (100, &vec![0]));
-        // One that is large enough moves, and the small ones stay.
+        // The smallest object that makes enough room moves, and the others stay.
         let sizes = [620, 450, 10].map(|kib| kib * 1024);
         assert_eq!(assign(&sizes, &[Some(0); 3]), [vec![0, 2], vec![1]]);
     }
 
     #[test]
-    fn places_are_asked_for_only_when_there_are_parts() {
+    fn previous_places_are_needed_only_with_several_parts() {
         let small = [manifest("a", 300), manifest("b", 300)];
         let large = [manifest("a", 500), manifest("b", 500)];
         for (manifests, further, expected) in
@@ -256,7 +256,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_moves_but_out_of_a_full_part(looks in looks()) {
+        fn objects_move_only_out_of_an_overfull_part(looks in looks()) {
             let mut before: BTreeMap<u8, usize> = BTreeMap::new();
             for look in looks {
                 let names: Vec<u8> = look.keys().copied().collect();

@@ -192,7 +192,7 @@ pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
 }
 
 /// Whether the removal of a binding stops if the scheduler selects its cluster. Under External, an eviction from a
-/// cluster without taints goes on: that cluster was selectable all along, and gets no version until the next run.
+/// cluster without taints continues: that cluster was selectable all along, and gets no version until the next run.
 #[must_use]
 pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
     let evicted = binding.annotations().get(labels::EVICTED);
@@ -207,7 +207,7 @@ pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) 
 pub fn give_up(binding: &mut Binding) {
     if binding.spec.state != BindingState::Unscheduled {
         let previous = binding.spec.state.as_str().to_owned();
-        // Other annotations stay.
+        // Keep the other annotations.
         binding
             .annotations_mut()
             .insert(labels::PREVIOUS_BINDING_STATE.to_owned(), previous);
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table() {
+    fn fate_of_objects_depends_on_cluster_placement_and_binding() {
         use DeletePropagationPolicy::{Abandon, Delete};
         let going = || Some(Time(jiff::Timestamp::UNIX_EPOCH));
         let stays = MemberCluster::default();

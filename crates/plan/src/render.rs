@@ -268,7 +268,7 @@ mod tests {
 
     /// An envelope of a team can't grant rights in an administrator's placement either.
     #[test]
-    fn who_wrote_an_envelope_counts_in_whatever_placement() {
+    fn namespaced_envelope_is_confined_even_in_a_cluster_placement() {
         let rbac = "rbac.authorization.k8s.io/v1";
         let of_team = json!({"apiVersion": rbac, "kind": "RoleBinding", "metadata": {"name": "a", "namespace": "team"}});
         let of_cluster =

@@ -28,11 +28,11 @@ use crate::works::plan::envelope_of;
 /// What a placement requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportBackMode {
-    /// Nothing.
+    /// No statuses are copied.
     Off,
     /// Copy the statuses from its only cluster to the hub's objects.
     Mirror,
-    /// The same, but the placement does not select exactly one cluster.
+    /// Like [`Self::Mirror`], but the placement does not select exactly one cluster.
     OfSeveralClusters,
     /// Show the statuses in Works.
     InWorks,
@@ -92,7 +92,7 @@ pub struct ReportBackStatus {
 }
 
 impl ReportBackStatus {
-    /// Some status has not been copied.
+    /// Creates the result that some status has not been copied.
     #[must_use]
     pub fn no(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
@@ -102,7 +102,7 @@ impl ReportBackStatus {
         }
     }
 
-    /// As a condition.
+    /// Converts the result to a condition of the given type.
     #[must_use]
     pub fn condition<'a>(&self, type_: &'a str, generation: Option<i64>) -> NewCondition<'a> {
         NewCondition {
@@ -185,9 +185,9 @@ pub const FAILED: &str = "StatusReportFailed";
 /// The status of an object on a member.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reported {
-    /// Which object.
+    /// Identifier of the object.
     pub id: ManifestId,
-    /// Its status.
+    /// The object's `status` field.
     pub status: Value,
     /// Its generation on the member, if that is known.
     pub generation: Option<i64>,
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn wishes() {
+    fn report_back_mode_follows_the_strategy_and_cluster_count() {
         let original = json!({"type": "Mirror", "destination": "OriginalResource"});
         let one = json!({"placementType": "PickFixed", "clusterNames": ["a"]});
         for (policy, strategy, expected) in [
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_tells_of_what_was_placed_and_of_nothing_else() {
+    fn agent_statuses_for_objects_that_were_not_placed_are_ignored() {
         let id = |group: &str, kind: &str, namespace: &str, name: &str| {
             json!({"ordinal": 0, "group": group, "version": "v1", "kind": kind, "namespace": namespace,
                    "name": name})
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_placement_says() {
+    fn report_back_condition_reflects_the_mode_and_binding_results() {
         let one = json!({"placementType": "PickN", "numberOfClusters": 1});
         let mirror = |to: &str| placement(&one, &json!({"type": "Mirror", "destination": to}));
         let says = |placement: &Placement, bindings: &[Arc<Binding>], pushed: &[&str]| {

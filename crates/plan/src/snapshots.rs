@@ -157,7 +157,7 @@ impl Groups {
 pub struct LatestSnapshot {
     /// Name of the master.
     pub name: String,
-    /// Its index.
+    /// Index of the snapshot.
     pub index: u64,
     /// Hash of its content.
     pub hash: String,

@@ -58,7 +58,7 @@ fn said(status: &BindingStatus, type_: &str) -> String {
 }
 
 #[test]
-fn the_cause_is_in_the_condition_the_row_and_the_list() {
+fn failure_cause_appears_in_conditions_and_failed_placements() {
     let failed = (
         "Job",
         "b",
@@ -123,7 +123,7 @@ fn the_cause_is_in_the_condition_the_row_and_the_list() {
 }
 
 #[test]
-fn a_cause_stays_after_a_restart_but_not_for_another_version() {
+fn failure_cause_survives_a_restart_but_not_a_new_version() {
     let before = status(None, b"1", &[waits("a", None), waits("b", found())]);
     let unchecked = ["a", "b"].map(|name| waits(name, Some(Diagnosis::Unchecked)));
     assert_eq!(status(Some(&before), b"1", &unchecked), before);

@@ -54,7 +54,7 @@ pub struct Terms {
     pub timeout: Option<SignedDuration>,
     /// When the cluster last sent a sign of life.
     pub contact: Contact,
-    /// The time.
+    /// The current time.
     pub now: Timestamp,
 }
 
@@ -171,7 +171,7 @@ mod tests {
         }
     }
 
-    /// A binding whose status is about another digest or about this one, and says that it is available or not yet.
+    /// A binding whose status has the given observed digest and Available status.
     fn binding(observed: Digest, available: Status) -> Binding {
         let mut binding = Binding::default();
         binding.metadata.generation = Some(1);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_answers_and_gets_nothing_done_is_too_late_some_day() {
+    fn reachable_cluster_with_repeated_transient_errors_times_out() {
         let (old, new) = (Digest::of_bytes(b"old"), Digest::of_bytes(b"new"));
         let mut binding = binding(old, Status::True);
         let before = binding.status.clone().unwrap();
@@ -209,7 +209,7 @@ mod tests {
         assert!(running_since(&first, new).is_some(), "the clock runs");
         binding.status = Some(first.clone());
         for (now, heard) in [(50, 50), (200, 60)] {
-            // It may be unreachable without anybody having noticed yet.
+            // No timeout: it is too early, or the cluster has not been heard from since the deadline.
             let again = after_transient_error(&binding, new, "503", &terms(now, heard)).unwrap();
             assert_eq!(again, first, "no write");
         }
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_holds_while_a_cluster_is_in_trouble() {
+    fn transient_errors_keep_the_last_status_until_the_timeout() {
         let digest = Digest::of_bytes(b"same");
         let ready = binding(digest, Status::True);
         assert_eq!(

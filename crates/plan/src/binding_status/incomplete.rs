@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn every_omission_is_detected_without_the_messages() {
+    fn incomplete_diff_lists_are_detected_without_parsing_messages() {
         let one = FieldDiffs::missing();
         let many = FieldDiffs {
             omitted: 3,
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn omissions_of_earlier_hubs_are_detected() {
+    fn incomplete_diff_lists_are_detected_from_legacy_messages() {
         for (message, expected) in [
             ("Nothing differs", true),
             (

@@ -119,7 +119,7 @@ pub fn explain(binding: &Binding, placement: &ObjectKey, kept: &Kept) -> String 
 }
 
 impl Report<'_> {
-    /// The cluster keeps a version that the hub does not know.
+    /// Reports that the cluster keeps a version that the hub does not know.
     pub fn version_kept(&mut self, kept: &Kept, message: String) {
         self.sync_kept(message);
         self.status.kept_version = Some(kept.record.clone());
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_record_survives_any_wording_and_an_upgrade() {
+    fn kept_record_is_read_from_the_field_or_legacy_message() {
         for (message, field) in [
             ("other words", Some("d/u/5/h")),
             ("The cluster keeps what it records as d/u/5/h", None),
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_is_read_off_the_status() {
+    fn kept_version_is_recorded_and_explained_in_the_status() {
         for (why, named) in [
             (Unknown::Version, "version 5 of placement web"),
             (Unknown::Placement, "version 5 of an earlier placement web"),

@@ -91,7 +91,7 @@ pub fn filled(
 }
 
 impl Report<'_> {
-    /// The content can't be built for the cluster.
+    /// Reports that the content can't be built for the cluster.
     pub fn refused(&mut self, refusal: &Refusal) {
         match refusal {
             Refusal::Override(why) => self.override_failed(why),
@@ -99,13 +99,13 @@ impl Report<'_> {
         }
     }
 
-    /// The hub sent nothing, on purpose: the cluster keeps running its previous version.
+    /// Reports that the hub sent nothing on purpose, so the cluster keeps running its previous version.
     pub fn sync_kept(&mut self, message: String) {
         self.not_synced(message);
         self.left(Some(BindingReason::SyncWorkFailed));
     }
 
-    /// The hub sent nothing, and does not track the health of the cluster.
+    /// Reports that an override failed. The hub sent nothing, and does not track the health of the cluster.
     pub fn override_failed(&mut self, why: &str) {
         self.started();
         let message = format!("{why}; {UNCHANGED}");
@@ -114,7 +114,7 @@ impl Report<'_> {
         self.left(Some(reason));
     }
 
-    /// The hub could not reach the cluster. The content itself can be built.
+    /// Reports that the hub could not deliver to the cluster, although the content can be built.
     pub fn sync_failed(&mut self, message: String) {
         self.not_synced(message);
         self.left(None);
@@ -184,9 +184,9 @@ mod tests {
         binding
     }
 
-    /// Whether that prevents a change of the cluster's delivery mode, and the message.
+    /// The difference matters because only the first prevents a change of the cluster's delivery mode.
     #[test]
-    fn what_is_refused_is_told_from_what_a_cluster_refuses() {
+    fn unbuildable_content_is_distinguished_from_a_failed_delivery() {
         let bad_override = Refusal::Override("no such path".to_owned());
         let bad_content = Refusal::Content("no such scope".to_owned());
         for (about, refusal, generation, expected) in [
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_watched_is_not_said_to_be_available() {
+    fn availability_becomes_unknown_when_content_is_refused() {
         use Readiness::{Failed, Undisturbed, Withheld};
         let bad_override = Refusal::Override("no such path".to_owned());
         let bad_content = Refusal::Content("no such scope".to_owned());

@@ -114,7 +114,7 @@ impl Report<'_> {
         );
     }
 
-    /// The placed resources are being removed, and the removal waits for something.
+    /// Reports what the removal of the placed resources waits for.
     pub fn removing(&mut self, wait: RemovalWait) {
         let (reason, message) = match wait {
             RemovalWait::Routine(message) => (REMOVAL_IN_PROGRESS, message),
@@ -123,7 +123,7 @@ impl Report<'_> {
         self.add(Stage::WorkSynchronized, Status::False, reason, message);
     }
 
-    /// The spec has been sent to the cluster. Other conditions report the result.
+    /// Reports that the spec has been sent to the cluster. Other conditions report the result.
     pub(crate) fn synced(&mut self) {
         self.begun();
         self.condition(
@@ -182,7 +182,7 @@ impl Report<'_> {
         self.status.leftover_placements = (!stuck.is_empty()).then_some(stuck);
     }
 
-    /// The cluster has reached the desired state, as a preview assumes.
+    /// Reports that the cluster has reached the desired state, as a preview assumes.
     pub(crate) fn arrived(&mut self) {
         self.synced();
         let apply = EffectiveApply::of(self.binding.spec.apply_strategy.as_ref());

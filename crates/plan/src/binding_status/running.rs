@@ -107,8 +107,8 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_has_a_version_once_it_has_reported_on_it() {
-        // The report on index 1; the index if the cluster ran nothing before, and if it ran index 0.
+    fn running_index_changes_only_when_the_cluster_reports_a_result() {
+        // Columns: description, the report on index 1, the result for a new cluster, and for one that ran index 0.
         let rows: [(&str, Fill, Option<u64>, Option<u64>); 8] = [
             ("available", arrived, Some(1), Some(1)),
             (
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_has_not_answered_keeps_its_index() {
+    fn cluster_keeps_its_running_index_until_it_reports() {
         let mut binding = Binding::default();
         report(&mut binding, 0, arrived);
         let digest = asking_for(&mut binding, 1);
@@ -175,8 +175,8 @@ mod tests {
     }
 
     #[test]
-    fn the_clusters_record_corrects_a_status() {
-        // The binding asks for index 5. The index in the status, the recorded one, and the result.
+    fn index_recorded_on_the_cluster_corrects_the_status() {
+        // The binding asks for index 5. Columns: the index in the status, the recorded index, the result.
         for (reported, recorded, expected) in [
             (None, 0, 0),
             (Some(2), 3, 3),

@@ -16,7 +16,7 @@ use windlass_status::kubefleet::spec_hash;
 
 use super::version::{self, Version};
 
-/// An object as caches and the writer want it.
+/// The trait bounds that the caches and the writer require of an object.
 pub trait Object:
     Resource<DynamicType = ()> + Serialize + DeserializeOwned + Clone + Debug + Send + Sync + 'static
 {

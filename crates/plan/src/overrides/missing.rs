@@ -25,7 +25,7 @@ pub type Trouble = StoreFailure;
 /// An override whose current version has no snapshot yet.
 #[derive(Clone, Debug)]
 pub struct Pending {
-    /// The snapshot that has not been created yet.
+    /// The snapshot that the hub will create.
     pub version: Version,
     /// Why there is no snapshot.
     pub trouble: StoreFailure,
@@ -39,7 +39,6 @@ impl Pending {
     }
 }
 
-/// The message for people.
 impl fmt::Display for Pending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let of = self.of();
@@ -61,7 +60,7 @@ impl fmt::Display for Pending {
 /// A snapshot that a binding refers to, but that does not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// Its key.
+    /// Key of the snapshot.
     pub key: ObjectKey,
     /// The reason, if it is known.
     pub why: Option<String>,

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_there_is_leave_for_is_delivered() {
+    fn delivery_waits_if_the_effect_differs_from_the_permitted_one() {
         let (one, two) = (something("1"), something("2"));
         for (leave, would, waits) in [
             (None, one, false),
@@ -127,9 +127,9 @@ mod tests {
         }
     }
 
-    /// Somebody edited it, so it is ignored, and the actor writes it again.
+    /// Somebody edited the annotation. The placement's actor writes it again.
     #[test]
-    fn what_is_no_digest_is_no_leave() {
+    fn invalid_permission_annotation_is_ignored() {
         let mut binding = Binding::default();
         let annotations = binding.annotations_mut();
         annotations.insert(labels::OVERRIDES_MAY.to_owned(), "x".to_owned());

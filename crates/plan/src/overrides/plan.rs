@@ -11,7 +11,7 @@ pub const HISTORY: usize = 10;
 /// The facts about a snapshot that matter here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts {
-    /// Its index.
+    /// Index of the snapshot.
     pub index: u64,
     /// Whether the snapshot contains the current version.
     pub is_current: bool,
@@ -26,7 +26,7 @@ pub struct Facts {
 /// What happens to the override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It stays.
+    /// The override exists and is not being deleted.
     Stays,
     /// It is being deleted, or no longer exists.
     Goes,

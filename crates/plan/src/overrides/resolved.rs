@@ -139,7 +139,7 @@ impl Resolved {
         }
     }
 
-    /// The same, with these versions that have no snapshot.
+    /// Adds the versions that have no snapshot yet.
     #[must_use]
     pub fn with_pending(self, pending: Vec<Pending>) -> Self {
         Self { pending, ..self }

@@ -19,7 +19,7 @@ fn fact(index: u64, marks: &str) -> Facts {
 
 /// Marks: c contains the current version, l labelled, o owned, u used by a binding.
 #[test]
-fn rows() {
+fn override_snapshots_are_created_labelled_and_expired_as_needed() {
     use Fate::{Goes, Stays};
     let create = |index, mark: &[(usize, bool, bool)]| Plan {
         create: Some(index),
@@ -106,7 +106,7 @@ fn rows() {
 }
 
 #[test]
-fn history_is_bounded_and_keeps_what_is_used() {
+fn history_limit_expires_the_oldest_unused_snapshot() {
     let mut facts: Vec<Facts> = (0..HISTORY as u64).map(|index| fact(index, "o")).collect();
     facts[0].in_use = true;
     facts[HISTORY - 1].is_labelled = true;
@@ -173,7 +173,7 @@ proptest! {
     /// With changes, uses and crashes in any order: a snapshot in use is never deleted; once there was a latest
     /// snapshot, there always is one; and in the end only the latest is labelled, and contains the current version.
     #[test]
-    fn any_life(steps in proptest::collection::vec((0..3u8, 0..4usize, any::<bool>()), 1..40)) {
+    fn snapshot_invariants_hold_for_any_changes_and_crashes(steps in proptest::collection::vec((0..3u8, 0..4usize, any::<bool>()), 1..40)) {
         let mut life = Life::default();
         let mut used = None;
         for (version, writes, uses) in steps {
@@ -203,7 +203,7 @@ proptest! {
 
 /// Somebody may have overwritten a snapshot, or it may have the hash of another implementation.
 #[test]
-fn what_a_snapshot_says_makes_it_the_version() {
+fn snapshot_is_compared_by_content_not_by_hash() {
     let of: ResourceOverride = serde_json::from_value(json!({"metadata": {"name": "o"}, "spec": {
         "resourceSelectors": [{"group": "", "version": "v1", "kind": "ConfigMap", "name": "c"}],
         "policy": {"overrideRules": [{"jsonPatchOverrides": [{"op": "add", "path": "/data/a", "value": "1"}]}]}}}))

@@ -11,12 +11,12 @@ use windlass_api::overrides::{
 };
 use windlass_render::Override;
 
-/// See the module.
+/// A snapshot of a ClusterResourceOverride or of a ResourceOverride.
 #[derive(Clone, Debug)]
 pub enum Version {
-    /// Of a ClusterResourceOverride.
+    /// A snapshot of a ClusterResourceOverride.
     Cluster(Arc<ClusterResourceOverrideSnapshot>),
-    /// Of a ResourceOverride.
+    /// A snapshot of a ResourceOverride.
     Namespaced(Arc<ResourceOverrideSnapshot>),
 }
 

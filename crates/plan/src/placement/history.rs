@@ -1,8 +1,8 @@
 //! Which overrides clusters ran with which resource snapshot, according to a placement's update runs.
 //!
 //! A rollback names a run in [`OVERRIDES_BEFORE`], and the hub looks up the overrides here. It can't name override
-//! snapshots itself. So whoever may create runs can only bring back what a cluster has run for the same placement.
-//! For a ResourcePlacement, only ResourceOverrides count. Otherwise a tenant could undo an administrator's
+//! snapshots itself. So a user who may create runs can only restore what a cluster has run for the same placement. For
+//! a ResourcePlacement, only ResourceOverrides count. Otherwise a tenant could undo an administrator's
 //! ClusterResourceOverride, or the labels by which it selects clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,7 +85,7 @@ impl Timeline {
     }
 }
 
-/// See the module.
+/// The versions that each cluster of a placement has run, reconstructed from its update runs and bindings.
 pub struct History<'a> {
     placement: String,
     scope: Scope,

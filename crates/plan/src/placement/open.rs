@@ -14,7 +14,7 @@ use crate::overrides::resolved::Resolved;
 /// An update run that has not finished.
 #[derive(Clone, Debug)]
 pub struct OpenRun {
-    /// The run.
+    /// The update run as stored on the hub.
     pub run: Arc<UpdateRun>,
     /// The approval requests that apply to it.
     pub requests: Vec<Arc<ApprovalRequest>>,
@@ -29,7 +29,7 @@ pub struct OpenRun {
 /// The evictions of a placement that have not finished, and the facts needed to decide them.
 #[derive(Clone, Debug, Default)]
 pub struct OpenEvictions {
-    /// The evictions.
+    /// The unfinished evictions.
     pub all: Vec<Arc<Eviction>>,
     /// UIDs of the bindings that were deleted for earlier evictions.
     pub evicted: BTreeSet<String>,

@@ -16,7 +16,8 @@ use windlass_scheduler::Schedule;
 use super::picture::Picture;
 use super::writes::PlacementPlan;
 
-/// See the module. The caller must drop it when a cluster changes in a way that affects the placement.
+/// The cached scheduling result for the unselected clusters. The caller must drop it when a cluster changes in a way
+/// that affects the placement.
 #[derive(Clone, Debug)]
 pub struct OtherClusters {
     inputs: u64,
@@ -65,7 +66,7 @@ impl OtherClusters {
             return None;
         }
         let bound = bound(picture);
-        // A run takes a cluster that is missing in the picture for one that has left the fleet.
+        // A run treats a cluster that is missing in the picture as one that has left the fleet.
         let has_runs_clusters = picture.runs.iter().all(|open| {
             let status = open.run.status.iter();
             let mut stages = status.flat_map(|status| {

@@ -27,7 +27,7 @@ const DEFAULT_HISTORY: i32 = 10;
 /// The input of all decisions about a placement. The hub reads it once per reconcile, `windlass plan` once per call.
 #[derive(Clone, Debug)]
 pub struct Picture {
-    /// The placement.
+    /// The placement to decide about.
     pub placement: Arc<Placement>,
     /// Why the selection is unknown, if it is.
     pub unselected: Option<SelectError>,
@@ -53,7 +53,7 @@ pub struct Picture {
     pub groups: Groups,
     /// Its policy snapshots.
     pub policies: Vec<Arc<PolicySnapshot>>,
-    /// Its bindings.
+    /// The bindings of the placement.
     pub bindings: Vec<Arc<Binding>>,
     /// Every member cluster of the hub.
     pub clusters: Vec<Arc<MemberCluster>>,
@@ -81,7 +81,7 @@ pub struct Picture {
     pub status_waits: bool,
     /// The form of the status while clusters have different versions.
     pub status_form: StatusForm,
-    /// The time.
+    /// The current time.
     pub now: Timestamp,
 }
 
@@ -160,13 +160,13 @@ impl Picture {
         self.placement.uid().unwrap_or_default()
     }
 
-    /// Its policy.
+    /// The placement's scheduling policy, if it sets one.
     #[must_use]
     pub fn policy(&self) -> Option<&PlacementPolicy> {
         self.placement.spec.policy.as_ref()
     }
 
-    /// Its strategy.
+    /// The placement's rollout strategy, if it sets one.
     #[must_use]
     pub fn strategy(&self) -> Option<&RolloutStrategy> {
         self.placement.spec.strategy.as_ref()

@@ -94,7 +94,7 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
 pub struct Protected {
     /// The objects that the selectors find.
     pub found: Arc<Selection>,
-    /// The same, plus the objects that are kept.
+    /// The found objects, plus the objects that are kept.
     pub selection: Arc<Selection>,
     /// A message about the kept objects; none if there are none.
     pub kept: Option<String>,
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept() {
+    fn protection_keeps_objects_that_selectors_no_longer_find() {
         let config = |name: &str, value: &str| object("ConfigMap", name, value);
         let namespace = || object("Namespace", "shop", "");
         let newer = |name: &str| {
@@ -223,7 +223,7 @@ mod tests {
             object["apiVersion"] = json!("v2");
             Arc::new(Manifest::of_snapshot(object))
         };
-        // The objects in the snapshot, the found objects, and the placed ones.
+        // Columns: description, the objects in the snapshot, the found objects, the placed objects.
         let rows = [
             (
                 "everything is deleted",
@@ -276,9 +276,8 @@ mod tests {
         }
     }
 
-    /// Objects that only stay make no new version.
     #[test]
-    fn what_stays_is_the_same_version() {
+    fn kept_objects_do_not_change_the_hash() {
         let all = vec![
             object("Namespace", "shop", ""),
             object("ConfigMap", "a", "1"),
@@ -295,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_names_a_few() {
+    fn message_names_five_kept_objects_and_counts_the_rest() {
         let stored: Vec<_> = (0..7)
             .map(|n| object("ConfigMap", &format!("c{n}"), ""))
             .collect();
@@ -306,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_protected() {
+    fn any_annotation_value_except_false_enables_protection() {
         for (value, expected) in [
             (None, false),
             (Some("true"), true),

@@ -20,10 +20,11 @@ use crate::overrides::{copies, permission, pinned};
 /// Annotation on a binding: the version that its cluster ran before the last update run changed the binding.
 const PREVIOUS_VERSION: &str = "windlass.dev/previous-version";
 
-/// Under strategy External, fixes the labels of a binding that has no record of them. Its effect stays the same.
+/// Under strategy External, pins the labels of a binding that has no record of them. Its effect stays the same.
 pub(super) fn pin_labels(overrides: &Resolved, binding: &mut Binding) {
     // The placement had strategy RollingUpdate, and a changed label was waiting for its turn. The old labels are
-    // unknown, so the permission makes it wait on. If the spec has changed instead, another tool has rolled it out.
+    // unknown, so the recorded permission keeps it waiting. If the spec has changed instead, another tool has rolled it
+    // out.
     let granted = permission::granted(binding);
     if granted.is_some() && granted != overrides.effect(&binding.spec) && lag(binding) == 0 {
         return;

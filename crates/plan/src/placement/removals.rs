@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn each_removal_is_named_with_what_it_waits_for() {
+    fn removal_notes_name_each_cluster_and_its_wait_reason() {
         let mut blocked = deleted(unscheduled("east"));
         blocked.status = Some(filled(&blocked, None, NOW, |report| {
             report.removing(RemovalWait::Blocked("waiting for Namespace web".to_owned()));
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_whose_objects_stay_causes_no_note() {
+    fn binding_whose_objects_stay_is_not_reported_as_a_removal() {
         let mut empty = unscheduled("east");
         empty.spec.resource_snapshot_name.clear();
         let selected_again = vec![deleted(unscheduled("east")), bound("east")];
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn protection_is_named_as_the_obstacle() {
+    fn removal_note_names_the_protection_annotation() {
         let mut picture = picture(vec![unscheduled("east")]);
         let all = (labels::DELETION_PROTECTION.to_owned(), "all".to_owned());
         let placement = Arc::make_mut(&mut picture.placement);
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_note_about_a_large_fleet_is_cut() {
+    fn removal_note_is_truncated_for_a_large_fleet() {
         let all = (0..200).map(|n| deleted(unscheduled(&format!("c{n:03}"))));
         let note = notes(&picture(all.collect())).concat();
         assert!(note.contains("c009 (removing), c010, c011"), "{note}");

@@ -35,11 +35,11 @@ use crate::snapshots::LatestSnapshot;
 
 /// The facts for the runs of a placement.
 pub struct RunFacts<'a> {
-    /// The placement.
+    /// Everything that is known about the placement.
     pub picture: &'a Picture,
     /// Whether the clusters that the placement selects are known.
     pub is_settled: bool,
-    /// These clusters; while they are not known, the clusters that have a binding.
+    /// The selected clusters. While they are not known, the clusters that have a binding.
     pub selected: BTreeSet<&'a str>,
     /// Why the policy is not fulfilled, if it is not.
     pub unfulfilled: Option<&'a str>,

@@ -314,7 +314,8 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
     aggregate_with(&view, &unreachable, picture.now)
 }
 
-/// If nothing has been decided for a new generation yet, it does not show what the bindings do.
+/// The mode that the status reports. A new generation for which nothing was decided yet does not say what the bindings
+/// do.
 fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
     let wanted = picture.placement.spec.strategy.as_ref();
     let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
@@ -569,7 +570,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_is_not_selected_any_more_does_not_count_and_is_named() {
+    fn deselected_cluster_is_not_counted_and_is_noted_under_external() {
         let bindings = [
             binding("a", "p-1-snapshot", BindingState::Bound),
             binding("b", "p-0-snapshot", BindingState::Unscheduled),

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_copy_goes() {
+    fn status_is_copied_to_the_one_namespace_selected_by_name() {
         let role =
             json!({"group": "rbac.authorization.k8s.io", "version": "v1", "kind": "ClusterRole"});
         let labelled =
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_not_move() {
+    fn changing_the_namespace_of_the_status_copy_is_rejected() {
         for (selected, copied, expected) in [
             ("", None, None),
             ("web", None, None),

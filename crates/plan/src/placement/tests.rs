@@ -1,4 +1,4 @@
-//! Tables for the pure planners of a placement, and what its actor must not do.
+//! Tests of the pure planners of a placement.
 
 mod bindings;
 mod overrides;

@@ -116,9 +116,8 @@ mod tests {
     use crate::binding_status::refused::filled;
     use crate::binding_status::report::RemovalWait;
 
-    /// Whatever its clusters report, a protected placement waits for a user.
     #[test]
-    fn protection_is_told() {
+    fn deleting_condition_explains_that_the_placement_is_protected() {
         let mut placement = Placement::new("web", Default::default());
         let bindings = [Arc::new(Binding::new("web-east", Default::default()))];
         assert_eq!(waiting(&placement, &bindings).reason, DELETION_IN_PROGRESS);
@@ -131,10 +130,9 @@ mod tests {
         }
     }
 
-    /// The condition's reason distinguishes normal progress from problems that somebody must check. The message does
-    /// not matter.
+    /// The routine and the blocked removal have the same message, so only the reason can distinguish them.
     #[test]
-    fn what_blocks_a_removal() {
+    fn deleting_reason_distinguishes_blocked_from_routine_removals() {
         let waits = |wait: fn(String) -> RemovalWait| {
             let mut binding = Binding::new("web-east", Default::default());
             let now = jiff::Timestamp::UNIX_EPOCH;

@@ -28,7 +28,7 @@ pub struct PlacementPlan {
     pub bindings: BindingPlan,
     /// The status after these writes; none while it must wait.
     pub status: Option<PlacementStatus>,
-    /// Evictions.
+    /// The decisions about the placement's evictions.
     pub evictions: EvictionPlan,
     /// A fact that is missing in the picture. The hub writes a plan only if this is none.
     pub missing: Option<Missing>,

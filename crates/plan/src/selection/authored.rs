@@ -1,4 +1,4 @@
-//! What an author wrote arrives, or the status says that it doesn't.
+//! Ensures that each field that an author wrote is either placed, or reported in the status as left out.
 //!
 //! The other rules remove a field by its name. This module compares their result with the object, and decides about
 //! each field that is gone. Managed fields tell who wrote a field of a selected object. The contents of an envelope

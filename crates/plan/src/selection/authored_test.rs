@@ -1,4 +1,4 @@
-//! What an author wrote arrives, or is reported.
+//! Tests that each field that an author wrote is either placed or reported.
 
 use serde_json::{Value, json};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
@@ -14,7 +14,7 @@ use crate::render::open_by;
 const PORT: &str = r#"k:{"port":80,"protocol":"TCP"}"#;
 const CONTROLLER: &str = "kube-controller-manager";
 
-/// A manager, its operation, and the set that contains one path.
+/// A managed fields entry in which `manager` owns one path.
 fn by(manager: &str, operation: &str, path: &[&str]) -> Value {
     let fields = path
         .iter()
@@ -69,7 +69,7 @@ fn reported(left_out: &[LeftOut]) -> Vec<(&str, Reason)> {
 }
 
 #[test]
-fn a_field_arrives_only_if_an_author_wrote_it() {
+fn cluster_specific_field_is_placed_only_if_an_author_wrote_it() {
     let claim = object(
         "PersistentVolumeClaim",
         json!({"spec": {"volumeName": "orders"}}),
@@ -118,7 +118,7 @@ fn a_field_arrives_only_if_an_author_wrote_it() {
 
 #[test]
 fn a_node_port_is_reported_if_an_edit_has_renumbered_its_port() {
-    // manager, its fields of the port, kubectl apply has recorded the node port; it arrives
+    // Columns: manager, its fields of the port, whether `kubectl apply` recorded the node port, whether it is placed.
     let rows: [(&str, &[&str], bool, bool); 5] = [
         ("kubectl-edit", &["f:port", "f:nodePort"], false, false),
         ("kubectl-patch", &["f:port", "f:nodePort"], false, false),
@@ -142,7 +142,7 @@ fn a_node_port_is_reported_if_an_edit_has_renumbered_its_port() {
 }
 
 #[test]
-fn a_cluster_ip_arrives_if_it_is_certain_that_an_author_chose_it() {
+fn cluster_ip_is_placed_only_if_an_author_clearly_chose_it() {
     let address = |manager, operation| by(manager, operation, &["f:spec", "f:clusterIP"]);
     let both = vec![
         address("kubectl", "Apply"),
@@ -196,7 +196,7 @@ fn a_cluster_ip_arrives_if_it_is_certain_that_an_author_chose_it() {
 }
 
 #[test]
-fn a_field_that_stays_on_the_hub_is_reported_if_a_person_wrote_it() {
+fn dropped_field_is_reported_only_if_a_person_wrote_it() {
     let with = |kind, metadata: Value| object(kind, json!({"metadata": metadata}));
     let rows: [(Value, &[&str], _); 6] = [
         (
@@ -262,7 +262,7 @@ fn a_field_that_stays_on_the_hub_is_reported_if_a_person_wrote_it() {
 }
 
 #[test]
-fn earlier_rules_lack_what_an_author_pinned() {
+fn earlier_selection_rules_omit_fields_that_an_author_set() {
     let claim = object(
         "PersistentVolumeClaim",
         json!({"spec": {"volumeName": "orders"}}),
@@ -290,7 +290,7 @@ fn earlier_rules_lack_what_an_author_pinned() {
 }
 
 #[test]
-fn objects_that_clusters_usually_create_count_if_a_person_wrote_them() {
+fn hand_written_service_accounts_and_endpoints_are_recognized() {
     let account = |rest| object("ServiceAccount", rest);
     let secrets = || account(json!({"imagePullSecrets": [{"name": "registry"}]}));
     let endpoints =
@@ -326,7 +326,7 @@ fn objects_that_clusters_usually_create_count_if_a_person_wrote_them() {
 }
 
 #[test]
-fn an_envelope_keeps_what_it_pins_unless_an_earlier_hub_made_the_version() {
+fn enveloped_objects_keep_explicit_values_only_under_the_latest_rules() {
     let unset = json!({"spec": {"clusterIP": "", "clusterIPs": [], "ports": [{"port": 80, "nodePort": 0}]}});
     let unpinned = json!({"ports": [{"port": 81}, {"port": 80}]});
     for (edition, written, field, expected) in [
@@ -357,7 +357,7 @@ fn an_envelope_keeps_what_it_pins_unless_an_earlier_hub_made_the_version() {
 }
 
 #[test]
-fn an_envelope_reports_what_it_loses() {
+fn fields_dropped_from_enveloped_objects_are_reported() {
     let job = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "j", "uid": "u"},
         "spec": {"selector": {"matchLabels": {"controller-uid": "u"}}}, "status": {"active": 1}});
     let envelope = Manifest::of_snapshot(envelope(
@@ -373,7 +373,7 @@ fn an_envelope_reports_what_it_loses() {
 }
 
 #[test]
-fn an_envelope_can_contain_what_people_write_instead_of_the_cluster() {
+fn envelope_accepts_hand_written_service_accounts_and_endpoint_slices() {
     let mut account = object(
         "ServiceAccount",
         json!({"imagePullSecrets": [{"name": "registry"}]}),
@@ -399,7 +399,7 @@ fn an_envelope_can_contain_what_people_write_instead_of_the_cluster() {
 }
 
 #[test]
-fn the_last_key_of_an_object_comes_first_and_counts() {
+fn last_envelope_key_wins_for_duplicate_objects() {
     let config = |key: &str| object("ConfigMap", json!({"data": {"key": key}}));
     let other = object("Secret", json!({"data": {"key": "b"}}));
     let objects = vec![envelope(

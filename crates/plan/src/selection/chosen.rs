@@ -10,13 +10,13 @@ pub type Meta = PartialObjectMeta<DynamicObject>;
 
 /// The selected objects of one kind in one namespace (none: cluster-scoped).
 pub struct Chosen {
-    /// Their kind.
+    /// The group, version and kind of the objects.
     pub kind: Arc<GroupVersionKind>,
-    /// The same, for requests.
+    /// The API resource of that kind, for requests.
     pub resource: ApiResource,
-    /// Their namespace.
+    /// Their namespace; `None` if they are cluster-scoped.
     pub namespace: Option<String>,
-    /// Their metadata.
+    /// The metadata of each selected object.
     pub metas: Vec<Arc<Meta>>,
     /// How many there are, selected or not.
     pub population: usize,

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_never_placed_is_not_in_an_envelope_either() {
+    fn objects_that_are_never_placed_are_rejected_in_envelopes() {
         let filter = ApiFilter::default()
             .reserving("infra")
             .with_hub_workloads(true);
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn what_flags_leave_out_is_not_in_an_envelope_either() {
+    fn kinds_excluded_by_flags_are_rejected_in_envelopes() {
         let skipping = ApiFilter::new("v1/Secret;networking.k8s.io", "").unwrap();
         let only = ApiFilter::new("", "v1/ConfigMap,Service;apps/v1").unwrap();
         let default = ApiFilter::default();
@@ -233,7 +233,7 @@ mod tests {
             (&only, "v1", "Service", true),
             (&only, "apps/v1", "Deployment", true),
             (&only, network, "NetworkPolicy", false),
-            // Somebody put it into an envelope, so no cluster creates it.
+            // Pods are skipped by default, but one in an envelope was put there on purpose.
             (&default, "v1", "Pod", true),
             (&default, "v1", "Secret", true),
         ] {

@@ -31,7 +31,7 @@ pub enum Edition {
 }
 
 impl Edition {
-    /// Of a snapshot's master.
+    /// Reads the edition from the master of a snapshot.
     #[must_use]
     pub fn of(master: Option<&SnapshotMeta>) -> Self {
         let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
@@ -48,16 +48,16 @@ impl Edition {
 /// Rules of a snapshot. Unlike [`Edition`], this can't tell the third rules from later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rules {
-    /// See [`Edition::First`].
+    /// The rules of KubeFleet and of early hubs ([`Edition::First`]).
     First,
-    /// See [`Edition::Second`].
+    /// The rules that also place what software other than Kubernetes has written ([`Edition::Second`]).
     Second,
     /// Any later rules.
     Latest,
 }
 
 impl Rules {
-    /// Of a snapshot's master.
+    /// Reads the rules from the master of a snapshot.
     #[deprecated(note = "use `Edition::of`")]
     pub fn of(master: Option<&SnapshotMeta>) -> Self {
         match Edition::of(master) {

@@ -3,13 +3,13 @@
 //!
 //! | the object | result |
 //! |---|---|
-//! | is an envelope of an Addon's render | it goes, because the Addon's list decides (`renders`) |
-//! | no longer matches the selectors, or its Namespace does not | it goes |
+//! | is an envelope of an Addon's render | it is dropped, because the Addon's list decides (`renders`) |
+//! | no longer matches the selectors, or its Namespace does not | it is dropped |
 //! | is of a kind that the hub's flags exclude, or that the hub's API server no longer has | it stays |
 //! | exists on the hub, so a selection rule skips it | it stays |
 //! | is a CRD | it stays, because a cluster would delete all objects of its kind with it |
 //! | was deleted while its CRD was, or the CRD has been replaced since | it stays |
-//! | was deleted | it goes |
+//! | was deleted | it is dropped |
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -135,7 +135,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// See the module.
+    /// Decides whether an object that the selection no longer finds stays in the placement or leaves it.
     #[must_use]
     pub fn verdict(&self, missing: &Manifest) -> Verdict {
         let id = &missing.id;

@@ -64,7 +64,7 @@ impl Case {
 }
 
 #[test]
-fn only_a_deletion_lets_a_selected_object_go() {
+fn missing_selected_object_is_dropped_only_if_it_was_deleted() {
     let secret = object("v1", "Secret", "shop");
     let claim = object("v1", "PersistentVolumeClaim", "shop");
     let database = object("example.com/v1", "Database", "shop");
@@ -98,7 +98,7 @@ fn only_a_deletion_lets_a_selected_object_go() {
 }
 
 #[test]
-fn an_excluded_object_goes_when_it_is_deselected() {
+fn object_of_an_excluded_kind_is_dropped_once_deselected() {
     let secret = object("v1", "Secret", "shop");
     let secrets = || term("", "Secret", None);
     let namespace = |scope| term("", "Namespace", Some(scope));
@@ -129,7 +129,7 @@ fn an_excluded_object_goes_when_it_is_deselected() {
 }
 
 #[test]
-fn a_deleted_definition_stays_and_a_relabelled_one_goes() {
+fn deleted_crd_is_kept_and_deselected_crd_is_dropped() {
     let (group, kind) = ("apiextensions.k8s.io", "CustomResourceDefinition");
     let case = Case {
         selectors: vec![term(group, kind, None)],
@@ -141,7 +141,7 @@ fn a_deleted_definition_stays_and_a_relabelled_one_goes() {
 }
 
 #[test]
-fn an_envelope_that_an_addon_no_longer_lists_goes() {
+fn envelope_that_an_addon_no_longer_lists_is_dropped() {
     let api_version = "placement.kubernetes-fleet.io/v1beta1";
     let mut envelope = object(api_version, "ResourceEnvelope", "shop");
     let verdict = |envelope: &Manifest| Case::whole().verdict(envelope, &present("shop"));
@@ -151,7 +151,7 @@ fn an_envelope_that_an_addon_no_longer_lists_goes() {
 }
 
 #[test]
-fn a_deletion_counts_only_under_the_same_definition() {
+fn deletion_is_attributed_to_a_deleted_or_replaced_crd() {
     let at = |day: u8| json!(format!("2026-01-0{day}T00:00:00Z"));
     let stored_at = serde_json::from_value(at(2)).unwrap();
     for (created, deleted, recorded, expected) in [
@@ -170,7 +170,7 @@ fn a_deletion_counts_only_under_the_same_definition() {
 }
 
 #[test]
-fn a_confirmation_counts_for_the_objects_and_the_snapshot_that_were_named() {
+fn delete_confirmation_applies_only_to_the_same_objects_and_snapshot() {
     let held = |kind: &str| (object("v1", kind, "shop").id, Why::KindExcluded);
     let mut placement = Placement::new("p", Default::default());
     let told = message(&placement, "p-0", &[held("Secret")]).unwrap();
@@ -184,7 +184,7 @@ fn a_confirmation_counts_for_the_objects_and_the_snapshot_that_were_named() {
 }
 
 #[test]
-fn unusable_selectors_are_explained_only_by_a_flag_or_a_lost_kind() {
+fn stuck_selection_message_names_the_flag_or_missing_crd() {
     let role = object("rbac.authorization.k8s.io/v1", "RoleBinding", "shop");
     let kind = GroupVersionKind::gvk(&role.id.group, "v1", "RoleBinding");
     let plain = ApiFilter::default;

@@ -11,7 +11,7 @@ use windlass_api::ObjectKey;
 
 use super::matcher::{Choice, Term};
 
-/// Some placements.
+/// A set of placement keys.
 pub type Placements = BTreeSet<ObjectKey>;
 
 /// What a placement selects, or would select.
@@ -28,13 +28,13 @@ pub struct Interest {
 /// The parts of an object that matter for selection.
 #[derive(Clone, Copy, Debug)]
 pub struct Object<'a> {
-    /// Its kind.
+    /// The object's group, version and kind.
     pub kind: &'a GroupVersionKind,
     /// Its namespace; none for cluster-scoped ones.
     pub namespace: Option<&'a str>,
-    /// Its name.
+    /// The object's name.
     pub name: &'a str,
-    /// Its labels.
+    /// The object's labels.
     pub labels: &'a BTreeMap<String, String>,
 }
 
@@ -211,9 +211,8 @@ mod tests {
     }
 
     proptest! {
-        /// After any changes, the indexes find the same placements as a scan of all.
         #[test]
-        fn lookups_find_the_same_as_a_scan(
+        fn index_lookups_match_a_full_scan(
             steps in proptest::collection::vec(("[a-d]", proptest::option::of(an_interest())), 1..12),
             of in "[AB]", namespace in proptest::option::of("[mn]"), name in "[xyz]", label in "[pq]",
         ) {
@@ -240,7 +239,7 @@ mod tests {
         }
 
         #[test]
-        fn nothing_is_left_behind(entries in proptest::collection::vec(("[a-d]", an_interest()), 0..8)) {
+        fn removing_all_placements_empties_the_indexes(entries in proptest::collection::vec(("[a-d]", an_interest()), 0..8)) {
             let mut interests = Interests::default();
             for (placement, interest) in &entries {
                 interests.set(&ObjectKey::cluster(placement), interest.clone());

@@ -105,9 +105,9 @@ impl Reason {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct LeftOut {
-    /// Why.
+    /// Why clusters don't get it.
     pub reason: Reason,
-    /// The object.
+    /// Identifier of the object.
     pub id: ManifestId,
     /// The field, such as `metadata.finalizers`; none means the whole object.
     pub field: Option<String>,

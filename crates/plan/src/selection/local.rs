@@ -181,7 +181,7 @@ mod tests {
                 json!({"spec": {"group": "g"}}),
             ),
             (OPENSHIFT_CA, config.clone(), json!({"data": {"mine": "y"}})),
-            // cert-manager does not handle these kinds, and nobody requested that one.
+            // Nothing is removed: cert-manager does not inject into ConfigMaps, and the last annotation requests no CA.
             ("cert-manager.io/inject-ca-from", config.clone(), config),
             ("example.com/note", hook(json!("x")), hook(json!("x"))),
         ];
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_write_into_a_namespace_stays_on_the_hub() {
+    fn rancher_and_openshift_metadata_is_removed_from_namespaces() {
         let mut object = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "a",
             "labels": {"field.cattle.io/projectId": "p-1"},
             "annotations": {"field.cattle.io/projectId": "c-1:p-1", "openshift.io/sa.scc.mcs": "s0:c1,c2", "mine": "1"}}});

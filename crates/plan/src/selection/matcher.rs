@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn choices() {
+    fn selector_matches_by_name_by_labels_or_everything() {
         let labels = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
             pairs
                 .iter()
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn scopes() {
+    fn selection_scope_applies_only_to_namespace_selectors() {
         let terms = read(&selectors(json!([
             {"group": "", "version": "v1", "kind": "Namespace", "name": "a"},
             {"group": "", "version": "v1", "kind": "Namespace", "selectionScope": "NamespaceOnly"},
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn errors() {
+    fn invalid_selector_error_names_the_index_and_problem() {
         for (term, words) in [
             (
                 json!({"name": "a", "labelSelector": {}}),

@@ -110,7 +110,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_the_order_before(shuffled in Just(sorted()).prop_shuffle()) {
+        fn sort_order_does_not_depend_on_the_input_order(shuffled in Just(sorted()).prop_shuffle()) {
             let mut shuffled = shuffled;
             shuffled.sort_by_cached_key(key);
             prop_assert_eq!(shuffled, sorted());

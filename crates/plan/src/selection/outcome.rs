@@ -15,8 +15,8 @@ use super::former::Former;
 pub struct Selection {
     /// The objects, sanitised, in order.
     pub manifests: Vec<Arc<Manifest>>,
-    /// Hash of all manifests, including their order: the hash of a new snapshot of them. Use [`Resources::hash_in`]
-    /// to check whether an existing snapshot contains them.
+    /// Hash of all manifests, including their order: the hash of a new snapshot of them. Use the hub's
+    /// `Resources::hash_in` to check whether an existing snapshot contains them.
     pub hash: Digest,
     /// Messages about selectors that match nothing, and about kinds that can't be listed.
     pub idle: Vec<String>,

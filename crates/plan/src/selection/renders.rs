@@ -34,7 +34,7 @@ pub const OWNED: &str = "addons.windlass.dev/owned";
 /// What the status of an Addon lists about its render.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listing {
-    /// The Addon.
+    /// Name of the Addon.
     pub addon: String,
     /// Its envelopes; none if it has not rendered yet according to its status.
     pub envelopes: Option<Vec<RenderedEnvelope>>,
@@ -45,8 +45,7 @@ impl Listing {
     #[must_use]
     pub fn of(addon: &Addon) -> Self {
         let status = addon.status.as_ref();
-        // An Addon that deletes its envelopes with itself has none left: all its placed resources are deleted at
-        // once.
+        // An Addon in foreground deletion lists no envelopes, so that all its placed resources are deleted at once.
         let goes =
             addon.metadata.deletion_timestamp.is_some() && finalizers::has(addon, FOREGROUND);
         Self {
@@ -71,7 +70,7 @@ pub struct Renders {
 type Listings = dyn Fn(&ObjectKey) -> Vec<Listing> + Send + Sync;
 
 impl Renders {
-    /// Asks that function.
+    /// Uses `listings` to look up the Addons of a placement.
     #[must_use]
     pub fn new(listings: Arc<Listings>) -> Self {
         Self {
@@ -155,7 +154,7 @@ pub fn kind_of(envelope: &RenderedEnvelope) -> GroupVersionKind {
     )
 }
 
-/// See the module.
+/// Checks the selected envelopes against the lists of the placement's Addons, and returns the manifests to place.
 ///
 /// # Errors
 /// A render for this placement is not complete.
@@ -321,7 +320,7 @@ mod tests {
         }
     }
 
-    /// An envelope that somebody has just given the label.
+    /// An envelope that has an Addon's label but is not owned by it.
     fn labelled(name: &str, addon: &str) -> Arc<Manifest> {
         let mut object = envelope(name, None, "x").object.clone();
         object["metadata"]["labels"] = json!({labels::ADDON: addon});
@@ -376,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_whole_render_is_placed() {
+    fn render_is_placed_only_when_all_its_envelopes_match() {
         let own = "addon-web";
         let (a, b) = (
             envelope("a", Some("web"), "1"),
@@ -416,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addons_label_holds_up_nobody_else() {
+    fn envelopes_with_an_addon_label_do_not_block_other_placements() {
         let both = || Some(vec![listed("a", "1"), listed("b", "1")]);
         let a = envelope("a", Some("web"), "1");
         let own = envelope("own", None, "2");
@@ -463,7 +462,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_holds_up_a_placement_with_words() {
+    fn forged_render_annotation_does_not_block_a_placement() {
         let mut object = labelled("planted", "web").object.clone();
         object["metadata"]["annotations"] = json!({labels::ADDON_RENDER: "d1"});
         let planted = Arc::new(Manifest::of_snapshot(object));
@@ -480,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_status_is_missed() {
+    fn lost_addon_status_is_an_error_if_its_render_is_placed() {
         let renders = |envelopes: Option<Vec<RenderedEnvelope>>| {
             Renders::new(Arc::new(move |_| {
                 vec![Listing {
@@ -505,7 +504,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_not_see_addons_is_told_nothing_of_them() {
+    fn owned_envelopes_are_not_placed_without_access_to_addons() {
         let owned = vec![envelope("a", Some("web"), "1")];
         assert!(settle(&ObjectKey::cluster("addon-web"), owned, &Renders::hidden()).is_err());
         let owned = vec![envelope("a", Some("web"), "1")];
@@ -517,7 +516,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addon_that_takes_its_envelopes_along_lists_none() {
+    fn addon_in_foreground_deletion_lists_no_envelopes() {
         let mut addon = Addon::new("web", Default::default());
         addon.status.get_or_insert_default().envelopes = Some(vec![listed("a", "1")]);
         assert_eq!(Listing::of(&addon).envelopes, Some(vec![listed("a", "1")]));
@@ -531,7 +530,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_tells_renders_of_the_same_inputs_apart() {
+    fn render_identity_depends_on_the_envelope_content() {
         let render = |holds: &str| {
             let list = vec![listed("a", holds)];
             let listing = Listing {
@@ -551,7 +550,7 @@ mod tests {
 
     /// The placed content depends only on what was rendered.
     #[test]
-    fn words_on_an_envelope_change_nothing() {
+    fn envelope_annotations_do_not_change_the_placed_manifest() {
         let renders = Renders::new(Arc::new(|_| {
             vec![Listing {
                 addon: "web".to_owned(),

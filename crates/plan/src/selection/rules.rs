@@ -125,7 +125,7 @@ impl ApiFilter {
         self
     }
 
-    /// See [`Self::confining`].
+    /// The limits on what namespaced placements can contain.
     #[must_use]
     pub fn confinement(&self) -> &Confinement {
         &self.confinement
@@ -138,7 +138,7 @@ impl ApiFilter {
         self
     }
 
-    /// See [`Self::with_renders`].
+    /// The lookup for the envelopes that Addons list.
     #[must_use]
     pub fn renders(&self) -> &Renders {
         &self.renders
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn kinds_by_default() {
+    fn default_filter_excludes_runtime_and_fleet_kinds() {
         let filter = ApiFilter::default();
         for (kind, expected) in [
             ("v1/ConfigMap", true),
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn kinds_by_flags() {
+    fn skip_and_allow_flags_decide_which_kinds_are_placed() {
         for (skipped, allowed, kind, expected) in [
             ("apps", "", "apps/v1/Deployment", false),
             ("apps/v1", "", "apps/v1/Deployment", false),
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_that_are_wrong() {
+    fn malformed_or_conflicting_api_flags_are_rejected() {
         let malformed = |text: &str| FilterError::Malformed(text.to_owned());
         for (skipped, allowed, error) in [
             ("apps", "batch", FilterError::Both),
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn namespaces() {
+    fn system_and_configured_namespaces_are_reserved() {
         let filter = ApiFilter::default().reserving(" infra; ops,team-x ;");
         for name in [
             "default",
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn objects() {
+    fn cluster_generated_and_hub_internal_objects_are_skipped() {
         let meta = |value: Value| serde_json::from_value::<ObjectMeta>(value).unwrap();
         let owners = json!([{"apiVersion": "v1", "kind": "K", "name": "n", "uid": "u"}]);
         for (kind, metadata, expected) in [
@@ -502,7 +502,7 @@ mod tests {
     }
 
     #[test]
-    fn claims_and_tokens() {
+    fn hub_volume_claims_and_token_secrets_are_recognized() {
         let claim = ObjectMeta::default();
         let filter = ApiFilter::default().with_hub_workloads(true);
         assert!(filter.passes_over(&gvk("v1/PersistentVolumeClaim"), &claim));
@@ -516,7 +516,7 @@ mod tests {
     proptest! {
         /// One list skips exactly what the same list allows, apart from the built-in exclusions.
         #[test]
-        fn the_lists_are_opposites(
+        fn skip_list_and_allow_list_are_complements(
             list in "(a|b)(/v1(/(K|L)(,(K|L))?)?)?(;v1/(K|L))?",
             group in "(a|b|c)?", version in "v[12]", kind in "[KLM]",
         ) {
@@ -527,7 +527,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_read_or_refused(text in "[ /;,.a-zA-Z0-9]{0,24}") {
+        fn parsing_any_api_list_does_not_panic(text in "[ /;,.a-zA-Z0-9]{0,24}") {
             let _ = ApiFilter::new(&text, "");
         }
     }

@@ -1,5 +1,5 @@
-//! Removes data from an object before it is stored, whoever has written it. [`super::authored`] puts back what people
-//! have chosen.
+//! Removes data from an object before it is stored, regardless of who wrote it. [`super::authored`] puts back what
+//! people have chosen.
 
 use serde_json::{Map, Value};
 use windlass_api::labels;
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn rows() {
+    fn sanitise_removes_fields_that_are_valid_only_on_the_hub() {
         let rows = [
             (
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "status": {},
@@ -201,7 +201,7 @@ mod tests {
                 json!({"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
                     "metadata": {"name": "t", "annotations": {"kubernetes.io/service-account.name": "ci"}}}),
             ),
-            // Of another group, it is another kind.
+            // A Service of another API group is a different kind.
             (
                 json!({"apiVersion": "serving.example.com/v1", "kind": "Service", "spec": {"clusterIP": "x"}}),
                 json!({"apiVersion": "serving.example.com/v1", "kind": "Service", "spec": {"clusterIP": "x"}}),
@@ -252,7 +252,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_kept_is_kept_and_once_is_enough(object in an_object()) {
+        fn sanitise_keeps_user_metadata_and_is_idempotent(object in an_object()) {
             let mut clean = object.clone();
             sanitise(&mut clean);
             for field in METADATA {

@@ -21,7 +21,7 @@ impl ApiFilter {
         self.skips(kind, meta).is_some() || needs_author(kind, meta).is_some()
     }
 
-    /// Why an object is skipped, whoever has written it.
+    /// Why an object is skipped, regardless of who wrote it.
     #[must_use]
     pub fn skips(&self, kind: &GroupVersionKind, meta: &ObjectMeta) -> Option<Reason> {
         if meta.deletion_timestamp.is_some() {

@@ -1,5 +1,5 @@
-//! What the current rules place and an earlier hub left out. It waits for the next version, because an upgrade alone
-//! rolls nothing out.
+//! Objects that the current rules place and an earlier hub left out. They wait for the next version, because an upgrade
+//! alone rolls nothing out.
 
 use windlass_render::manifest::Manifest;
 
@@ -17,7 +17,7 @@ pub fn objects(selection: &Selection, edition: Edition) -> impl Iterator<Item = 
     })
 }
 
-/// The same, and the objects in envelopes.
+/// Like [`objects`], including the objects in envelopes.
 #[must_use]
 pub fn left_out(selection: &Selection, edition: Edition) -> Vec<LeftOut> {
     if edition == Edition::Latest {

@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn what_controllers_have_created() {
+    fn managed_fields_identify_objects_created_by_controllers() {
         let spec = || json!({"f:spec": {"f:resources": {}}});
         let label = || json!({"f:metadata": {"f:labels": {}}});
         let mut status = entry("kubectl", "Update", spec());
@@ -338,7 +338,7 @@ mod tests {
                 json!([entry("kube-controller-manager", "Update", label())]),
                 false,
             ),
-            // Somebody has put a label on it since.
+            // A user has added a label since.
             (
                 json!([
                     entry("kube-controller-manager", "Update", spec()),
@@ -347,7 +347,7 @@ mod tests {
                 ]),
                 true,
             ),
-            // A claim that is bound.
+            // A user's claim that the controller has bound.
             (
                 json!([
                     entry("kubectl", "Apply", spec()),
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_of_an_object() {
+    fn hub_defaults_are_removed_and_chosen_values_are_kept() {
         let claim = json!({
             "metadata": {"name": "c", "finalizers": ["kubernetes.io/pvc-protection"],
                 "annotations": {"pv.kubernetes.io/bind-completed": "yes", "volume.kubernetes.io/selected-node": "n"}},
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_controllers_go() {
+    fn fields_set_only_by_controllers_are_removed() {
         let controllers = json!({"f:metadata": {"f:annotations": {".": {}, "f:theirs": {}}, "f:labels": {"f:both": {}}},
                                  "f:rules": {}, "f:list": {"k:{\"name\":\"a\"}": {"f:x": {}}}});
         let people = json!({"f:metadata": {"f:labels": {"f:both": {}}}, "f:aggregationRule": {}});
@@ -487,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn only_controllers_of_selected_objects_count() {
+    fn object_is_generated_only_if_its_controlling_owner_is_selected() {
         let owner = |uid: &str, controller: Option<bool>| OwnerReference {
             uid: uid.to_owned(),
             controller,

@@ -13,7 +13,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_status::conditions::status;
 use windlass_status::digest::Digest;
 
-/// See the module.
+/// A Work without its spec, as the hub caches it.
 #[derive(Deserialize, Clone, Debug, Default, PartialEq)]
 pub struct WorkMeta {
     /// Standard metadata.
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neither_specs_nor_good_news_are_kept() {
+    fn trim_drops_the_spec_and_healthy_manifest_conditions() {
         let good = json!({"type": "Applied", "status": "True", "reason": "Applied", "message": "",
                           "lastTransitionTime": "2026-01-01T00:00:00Z"});
         let mut bad = good.clone();
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_hub_put_on_is_known_by_its_value_and_what_others_did_stays_as_it_is() {
+    fn trim_keeps_hub_marks_readable_and_foreign_labels_unchanged() {
         let whole: WorkMeta = serde_json::from_value(json!({ "metadata": {
             "name": "w", "generation": 3,
             "labels": { labels::PARENT_BINDING: "b", labels::PARENT_PLACEMENT: "web",

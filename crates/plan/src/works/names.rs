@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_leads_back_to_the_placements_that_may_have_it() {
+    fn work_name_maps_back_to_its_possible_placements() {
         let cluster = ObjectKey::cluster;
         let namespaced = ObjectKey::namespaced;
         for (work, placement) in [
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_claim_the_same_name() {
+    fn placement_of_the_other_scope_can_have_the_same_work_name() {
         let (cluster, namespaced) = (ObjectKey::cluster, ObjectKey::namespaced);
         for (placement, rival) in [
             (cluster("web"), None),

@@ -53,7 +53,7 @@ pub struct Group {
 pub struct DesiredWorks {
     /// The member's namespace.
     pub namespace: String,
-    /// The placement.
+    /// Key of the placement.
     pub placement: ObjectKey,
     /// UID of the placement.
     pub placement_uid: String,
@@ -97,7 +97,7 @@ pub enum Act {
 /// One Work.
 #[derive(Clone, Debug)]
 pub struct Item {
-    /// Its name.
+    /// Name of the Work.
     pub name: String,
     /// The index of the group that it contains.
     pub group: usize,
@@ -107,7 +107,7 @@ pub struct Item {
     pub act: Act,
 }
 
-/// What to do.
+/// The writes that give a binding its Works.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
     /// One per group.

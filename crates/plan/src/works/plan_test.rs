@@ -100,7 +100,7 @@ impl Server {
 }
 
 #[test]
-fn one_work_per_part_and_one_per_envelope() {
+fn each_snapshot_part_and_envelope_gets_its_own_work() {
     let groups = vec![
         group(0, None, "1"),
         group(1, None, "1"),
@@ -133,7 +133,7 @@ fn one_work_per_part_and_one_per_envelope() {
 }
 
 #[test]
-fn only_what_has_changed_is_written() {
+fn only_changed_works_are_written() {
     let key = ObjectKey::cluster("web");
     let first = desired(key.clone(), vec![group(0, None, "1"), group(1, None, "1")]);
     let mut server = Server::default();
@@ -165,7 +165,7 @@ fn only_what_has_changed_is_written() {
 }
 
 #[test]
-fn what_somebody_changed_is_put_back_and_then_left_alone() {
+fn externally_edited_work_is_restored_once() {
     let desired = desired(ObjectKey::cluster("web"), vec![group(0, None, "1")]);
     let mut server = Server::default();
     server.settle(&desired);
@@ -192,7 +192,7 @@ fn works_of_an_earlier_placement_are_taken_over_or_kept() {
     let before = desired(key.clone(), vec![group(0, None, "1"), group(1, None, "1")]);
     let same = || vec![group(0, None, "1"), group(1, None, "1")];
     let larger = || [same(), vec![group(2, None, "1")]].concat();
-    // The desired content, whether it is accepted, and the number of writes.
+    // Columns: description, desired content, whether the replacement is accepted, number of writes.
     for (about, groups, accepts, expected) in [
         ("the same", same(), false, Some(2)),
         (
@@ -234,7 +234,7 @@ fn works_of_an_earlier_placement_are_taken_over_or_kept() {
 
 /// Accepting one version does not accept another.
 #[test]
-fn clusters_with_other_works_keep_something_else() {
+fn kept_record_depends_on_the_content_of_the_works() {
     let key = ObjectKey::cluster("web");
     let kept = |data: &str| {
         let mut server = Server::default();
@@ -250,7 +250,7 @@ fn clusters_with_other_works_keep_something_else() {
 /// Works without a record of their placement belong to this one if they are not older, and are not rewritten just for
 /// the record.
 #[test]
-fn of_a_work_that_names_no_placement_the_age_tells() {
+fn work_without_a_placement_uid_is_attributed_by_age() {
     let key = ObjectKey::cluster("web");
     let first = desired(key.clone(), vec![group(0, None, "1")]);
     let mut server = Server::default();
@@ -271,7 +271,7 @@ fn of_a_work_that_names_no_placement_the_age_tells() {
 }
 
 #[test]
-fn a_work_that_is_being_deleted_is_waited_for() {
+fn plan_waits_for_a_work_that_is_being_deleted() {
     let desired = desired(ObjectKey::cluster("web"), vec![group(0, None, "1")]);
     let mut server = Server::default();
     server.settle(&desired);
@@ -284,7 +284,7 @@ fn a_work_that_is_being_deleted_is_waited_for() {
 }
 
 #[test]
-fn who_comes_second_takes_another_name_and_keeps_it() {
+fn second_placement_in_a_name_collision_keeps_a_hashed_name() {
     let cluster = desired(ObjectKey::cluster("a.b"), vec![group(0, None, "1")]);
     let namespaced = desired(
         ObjectKey::namespaced("a", "b"),
@@ -306,7 +306,7 @@ fn who_comes_second_takes_another_name_and_keeps_it() {
 /// A cluster changes from the hub to an agent. Whichever of two placements comes first, the name stays with its owner
 /// on the cluster.
 #[test]
-fn a_name_that_is_anothers_on_the_cluster_is_not_taken() {
+fn work_name_taken_on_the_cluster_is_not_reused() {
     let first = desired(ObjectKey::cluster("a.b"), vec![group(0, None, "1")]);
     let mut second = desired(
         ObjectKey::namespaced("a", "b"),
@@ -320,7 +320,7 @@ fn a_name_that_is_anothers_on_the_cluster_is_not_taken() {
         "{log:?}"
     );
     assert_eq!(server.settle(&first), ["create a.b-work"]);
-    // Later, the cluster is no longer asked.
+    // The hashed names stay after the hub stops checking the cluster.
     second.is_hashed = false;
     assert_eq!(server.settle(&second), [""; 0]);
 }
@@ -328,7 +328,7 @@ fn a_name_that_is_anothers_on_the_cluster_is_not_taken() {
 /// A user who can name placements in a namespace also knows every hash, and chooses a name that another placement
 /// would need as its second choice.
 #[test]
-fn a_name_with_a_hash_is_nobodys_usual_one() {
+fn hashed_work_name_cannot_collide_with_a_regular_name() {
     let (cluster, namespaced) = (ObjectKey::cluster("a.b"), ObjectKey::namespaced("a", "b"));
     for victim in [&cluster, &namespaced] {
         let hash = unique(victim);
@@ -357,7 +357,7 @@ fn a_name_with_a_hash_is_nobodys_usual_one() {
 }
 
 #[test]
-fn an_envelope_keeps_its_work_wherever_it_is() {
+fn envelope_keeps_its_work_when_it_moves_to_another_part() {
     let key = ObjectKey::cluster("web");
     let mut server = Server::default();
     server.settle(&desired(
@@ -382,7 +382,7 @@ proptest! {
     /// Two placements whose names read the same, with any sequence of changes: each gets its content, once and only
     /// in its own Works, and then nothing more is written.
     #[test]
-    fn it_settles_and_never_meets_another(steps in proptest::collection::vec((any::<bool>(), groups()), 1..8)) {
+    fn placements_with_colliding_names_converge_on_separate_works(steps in proptest::collection::vec((any::<bool>(), groups()), 1..8)) {
         let mut server = Server::default();
         let mut last: BTreeMap<ObjectKey, DesiredWorks> = BTreeMap::new();
         for (first, groups) in steps {

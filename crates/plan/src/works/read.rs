@@ -46,9 +46,9 @@ const UNTRACKED: [&str; 2] = [
 /// A Work that the binding needs.
 #[derive(Clone, Copy, Debug)]
 pub struct Seen<'a> {
-    /// Its name.
+    /// Name of the Work.
     pub name: &'a str,
-    /// The cached Work; none if the cache does not have it.
+    /// The cached Work; `None` if the cache does not have it.
     pub live: Option<&'a WorkMeta>,
     /// Whether its spec has the content that the binding asks for.
     pub is_current: bool,
@@ -75,7 +75,7 @@ impl Seen<'_> {
     }
 }
 
-/// What the binding says.
+/// The status of a binding, as derived from its Works.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reading {
     /// In their fixed order.

@@ -61,7 +61,7 @@ const STALE_FAILURE: (&str, &str, &str, i64) =
 type Row = &'static [(&'static str, &'static str, &'static str, i64)];
 
 #[test]
-fn what_works_say_is_what_the_binding_says() {
+fn binding_conditions_aggregate_the_work_conditions() {
     use Status::{False, True};
     let applied = (Stage::Applied, True, Reason::AllWorkHaveBeenApplied);
     let failed = (Stage::Applied, False, Reason::NotAllWorkHaveBeenApplied);
@@ -116,7 +116,7 @@ fn what_works_say_is_what_the_binding_says() {
 }
 
 #[test]
-fn differences_are_told_when_all_are_known() {
+fn differences_are_listed_only_when_the_diff_report_is_complete() {
     const REPORTED: (&str, &str, &str, i64) =
         ("DiffReported", "True", "AllManifestsDiffReported", 2);
     const NOT: (&str, &str, &str, i64) = (
@@ -147,7 +147,7 @@ fn differences_are_told_when_all_are_known() {
 }
 
 #[test]
-fn an_agent_that_prepares_has_not_failed() {
+fn preparing_agent_counts_as_in_progress_not_failed() {
     let prepares = object("a", "Applied", "False", "PreparingToProcess");
     let fails = object("b", "Applied", "False", "ManifestApplyFailed");
     for (manifests, reason) in [
@@ -160,7 +160,7 @@ fn an_agent_that_prepares_has_not_failed() {
 }
 
 #[test]
-fn lists_are_sorted_over_all_works_and_then_cut() {
+fn failed_objects_are_sorted_across_works_before_truncation() {
     let objects = |numbers: std::ops::Range<usize>| -> serde_json::Value {
         let object = |n| {
             object(
@@ -188,7 +188,7 @@ fn lists_are_sorted_over_all_works_and_then_cut() {
 }
 
 #[test]
-fn objects_of_an_envelope_name_it() {
+fn failed_object_names_its_envelope() {
     let mut live = work(
         "w",
         &[NOT_APPLIED],
@@ -212,7 +212,7 @@ fn objects_of_an_envelope_name_it() {
 }
 
 #[test]
-fn a_report_about_something_else_is_none() {
+fn outdated_or_missing_work_counts_as_not_reported() {
     let live = work("w", &[APPLIED, AVAILABLE], &json!(null));
     for (live, is_current) in [(Some(&live), false), (None, true)] {
         let seen = [Seen {
@@ -229,9 +229,9 @@ fn a_report_about_something_else_is_none() {
     }
 }
 
-/// An object was observed at 1 o'clock and again at 2. The result is the hour that is written.
+/// An object was observed at 01:00 and again later. Each row expects the hour that the status shows.
 #[test]
-fn what_has_not_changed_keeps_the_time_at_which_it_was_seen() {
+fn unchanged_drift_keeps_its_observation_time() {
     let object = |name: &str, hour: u8, first: u8, generation: i64, value: &str| {
         let mut object = object(name, "Applied", "True", "Applied");
         let at = |hour: u8| format!("2026-01-01T0{hour}:00:00Z");
@@ -291,7 +291,7 @@ fn what_has_not_changed_keeps_the_time_at_which_it_was_seen() {
 }
 
 #[test]
-fn an_agents_message_loses_its_dump_and_gains_advice() {
+fn immutable_field_error_is_shortened_and_gets_advice() {
     let mut job = object("migrate", "Applied", "False", "ManifestApplyFailed");
     job["identifier"]["group"] = json!("batch");
     job["identifier"]["kind"] = json!("Job");

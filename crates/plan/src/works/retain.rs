@@ -32,7 +32,7 @@ const MAX_PARTS: usize = 10_000;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Carried {
-    /// The Work.
+    /// The Work's metadata and status.
     pub work: Arc<WorkMeta>,
     /// Its manifests, in order.
     pub manifests: Vec<Arc<Manifest>>,
@@ -280,7 +280,7 @@ pub fn contents<'a>(
     }
 }
 
-/// A manifest with the annotation that keeps it. The reason why it stays may be gone at the next look.
+/// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.
 #[must_use]
 pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
     let mut object = manifest.object.clone();
@@ -313,9 +313,9 @@ pub fn inhabitant<'a>(
     })
 }
 
-/// Takes the Namespaces out that the Work of another placement has, and returns them. `own` are the placement's Works,
-/// and `all` lists those of the cluster. `selects` says whether a placement selects a Namespace, for Works of earlier
-/// versions, which don't record theirs.
+/// Removes the Namespaces that the Work of another placement contains, and returns them. `own` are the placement's
+/// Works, and `all` lists those of the cluster. `selects` says whether a placement selects a Namespace, for Works of
+/// earlier versions, which don't record theirs.
 pub fn leave_shared(
     desired: &mut DesiredWorks,
     own: &[Arc<WorkMeta>],

@@ -10,7 +10,7 @@ use crate::overrides::pinned::Labels;
 use crate::overrides::version::Version;
 
 impl Resolved {
-    /// The same, with the placement and the clusters. They are not set if no override applies at present.
+    /// Sets the placement and the clusters, which are unset if no override applies at present.
     pub(crate) fn within(self, placement: ObjectKey, clusters: Vec<Arc<MemberCluster>>) -> Self {
         let base = Self::new(placement, Vec::new(), [], clusters, Vec::new());
         Self {

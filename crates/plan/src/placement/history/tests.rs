@@ -92,7 +92,7 @@ fn overrides(history: &History<'_>, index: u64, run: Option<&str>) -> String {
 }
 
 #[test]
-fn an_earlier_index_comes_back_with_the_overrides_that_it_last_had() {
+fn rollback_restores_the_overrides_that_the_index_last_had() {
     let rows: [(&[&str], &str); 8] = [
         (&["r1 0 a:o-0", "r2 1 a:o-1"], "a:o-0"),
         (&["r1 0 a:-", "r2 1 a:o-0"], "a:-"),
@@ -116,7 +116,7 @@ fn an_earlier_index_comes_back_with_the_overrides_that_it_last_had() {
 }
 
 #[test]
-fn a_change_of_overrides_alone_is_a_version() {
+fn change_of_only_overrides_can_be_rolled_back() {
     let rows: [(&[&str], Option<&str>); 11] = [
         (&["r1 0 a:o-0"], None),
         (&["r1 0 a:o-0", "r2 0 a:o-1"], Some("a:o-0")),
@@ -157,7 +157,7 @@ fn a_change_of_overrides_alone_is_a_version() {
 }
 
 #[test]
-fn a_later_run_remembers_what_a_deleted_one_rolled_out() {
+fn history_of_a_deleted_run_is_recovered_from_the_next() {
     let mut fleet = Fleet::after(&["r1 0 a:o-0", "r2 1 a:o-1"]);
     fleet.runs.remove(0);
     let history = fleet.history(&web());
@@ -166,7 +166,7 @@ fn a_later_run_remembers_what_a_deleted_one_rolled_out() {
 }
 
 #[test]
-fn an_index_that_succeeded_nowhere_is_no_version_to_go_back_to() {
+fn index_that_succeeded_on_no_cluster_is_marked_as_failed() {
     let fleet = Fleet::after(&["r1 0 a:-", "r2 1 a:-!", "r3 2 a:-"]);
     let history = fleet.history(&web());
     let failed = [0, 1, 2, 3].map(|index| history.has_only_failed(index));
@@ -174,7 +174,7 @@ fn an_index_that_succeeded_nowhere_is_no_version_to_go_back_to() {
 }
 
 #[test]
-fn only_the_placements_own_runs_count() {
+fn history_ignores_runs_of_other_placements() {
     let fleet = Fleet::after(&["r1 0 a:o-0", "r2 1 a:o-1"]);
     let mut recreated = web();
     recreated.metadata.creation_timestamp =

@@ -170,7 +170,7 @@ fn a_new_placement_costs_one_write_per_cluster() {
 
 /// KubeFleet's hub writes fewer defaults of the apply strategy.
 #[test]
-fn a_strategy_that_means_the_same_is_not_written_anew() {
+fn equivalent_apply_strategy_is_not_rewritten() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -189,7 +189,7 @@ fn a_strategy_that_means_the_same_is_not_written_anew() {
 }
 
 #[test]
-fn under_external_nothing_is_rolled_out_and_hand_edits_stand() {
+fn external_strategy_rolls_out_nothing_and_keeps_manual_edits() {
     let mut fleet = Fleet::new(RolloutStrategyType::External);
     fleet.carry_out();
     assert_eq!(
@@ -208,7 +208,7 @@ fn under_external_nothing_is_rolled_out_and_hand_edits_stand() {
 }
 
 #[test]
-fn one_at_a_time_and_the_next_when_it_is_ready() {
+fn rolling_update_waits_for_each_cluster_to_become_ready() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -236,7 +236,7 @@ fn moved(plan: &BindingPlan) -> Vec<&str> {
 }
 
 #[test]
-fn another_way_to_apply_rolls_like_any_other_change() {
+fn changed_apply_strategy_is_rolled_out_within_the_budget() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -250,7 +250,7 @@ fn another_way_to_apply_rolls_like_any_other_change() {
     assert_eq!(moved(&fleet.carry_out()), ["b"]);
     fleet.report(&["b"]);
     assert_eq!(moved(&fleet.carry_out()), ["c"]);
-    // Nothing is taken over any more, which can't change any object.
+    // Turning off takeover can't change any object, so all clusters are updated at once.
     fleet.report(&["c"]);
     let apply = fleet.strategy.apply_strategy.get_or_insert_default();
     apply.when_to_take_over = Some(WhenToTakeOver::Never);
@@ -258,7 +258,7 @@ fn another_way_to_apply_rolls_like_any_other_change() {
 }
 
 #[test]
-fn what_took_too_long_costs_nothing_and_what_is_away_does() {
+fn timed_out_cluster_is_updated_at_once_unless_unreachable() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -275,19 +275,19 @@ fn what_took_too_long_costs_nothing_and_what_is_away_does() {
         ..Default::default()
     });
     assert_eq!(moved(&fleet.carry_out()), ["b"]);
-    // Its time had passed before it became unreachable.
+    // Cluster c is reachable again. It had timed out before it became unreachable.
     fleet.unreachable.clear();
     assert_eq!(moved(&fleet.carry_out()), ["c"]);
 }
 
 #[test]
-fn clusters_that_go_and_come_back() {
+fn reselected_cluster_gets_its_binding_back() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     // Only c is serving, so it stays until another one does.
     fleet.report(&["c"]);
     let name = fleet.live["c"].name_any();
-    // Annotations by others on a binding stay.
+    // Annotations that others set on a binding are kept.
     let noted = |fleet: &Fleet| {
         fleet.live["c"]
             .annotations()
@@ -350,7 +350,7 @@ fn a_cluster_that_left_the_fleet_loses_its_binding_at_once() {
 }
 
 #[test]
-fn a_finalizer_that_was_taken_off_comes_back_first() {
+fn removed_binding_finalizer_is_restored() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
     fleet.carry_out();
     fleet.live.get_mut("a").unwrap().metadata.finalizers = None;
@@ -358,9 +358,9 @@ fn a_finalizer_that_was_taken_off_comes_back_first() {
     assert_eq!(plan.replace[0].finalizers(), [labels::WORK_FINALIZER]);
 }
 
-/// The bindings that are deleted with their cluster, whatever else is known about the placement.
+/// This depends only on the clusters, not on anything else about the placement.
 #[test]
-fn what_is_on_a_leaving_cluster_goes() {
+fn bindings_of_leaving_or_missing_clusters_are_deleted() {
     let binding = |cluster: &str, state: BindingState, is_going: bool| {
         let mut binding = Binding::default();
         binding.spec.target_cluster = cluster.to_owned();
@@ -411,7 +411,7 @@ fn what_is_on_a_leaving_cluster_goes() {
     }
 }
 
-/// The cluster keeps a version that the hub does not know, and was serving before or not.
+/// Makes a binding report that its cluster keeps a version that the hub does not know.
 fn keep_version(fleet: &mut Fleet, cluster: &str) {
     say_refused(
         fleet,
@@ -429,7 +429,7 @@ fn keep_version(fleet: &mut Fleet, cluster: &str) {
 /// A cluster that keeps a version gets nothing. The others don't wait for it, and it does not count as unavailable
 /// until somebody accepts the hub's version.
 #[test]
-fn a_cluster_that_keeps_a_version_is_passed_by() {
+fn rollout_skips_a_cluster_that_keeps_an_unknown_version() {
     for served in [false, true] {
         let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
         fleet.carry_out();

@@ -58,7 +58,7 @@ pub fn resolved(current: &[Version], named: &[Version]) -> Resolved {
     resolved_on(current, named, "stable")
 }
 
-/// The clusters with a further label `track`.
+/// Like [`resolved`], with the label `track` set to the given value.
 fn resolved_on(current: &[Version], named: &[Version], track: &str) -> Resolved {
     let clusters = ["a", "b", "c"].map(|name| {
         let mut cluster = MemberCluster::new(name, MemberClusterSpec::default());
@@ -79,7 +79,7 @@ fn resolved_on(current: &[Version], named: &[Version], track: &str) -> Resolved 
     )
 }
 
-/// What each binding names.
+/// The override snapshots that each binding refers to.
 pub fn named(fleet: &Fleet) -> Vec<String> {
     let lists = fleet.live.values().map(|binding| {
         let spec = &binding.spec;
@@ -101,7 +101,7 @@ pub fn rolling() -> Fleet {
 }
 
 #[test]
-fn a_binding_names_what_matches_its_cluster_sorted() {
+fn binding_lists_matching_overrides_in_precedence_order() {
     let mut fleet = rolling();
     fleet.overrides = resolved(
         &[
@@ -132,7 +132,7 @@ fn a_binding_names_what_matches_its_cluster_sorted() {
 
 /// The precedence does not depend on how often an override was edited.
 #[test]
-fn precedence_is_by_the_names_of_overrides() {
+fn precedence_follows_override_names_not_snapshot_names() {
     let everywhere = [rule(&["a", "b", "c"], "1")];
     // Versions of the overrides a, a-1 and a-1-0, in any order, as the bindings refer to them.
     for (of_a, of_second, of_third) in [(0, 0, 0), (1, 0, 0), (3, 2, 1), (12, 0, 9), (0, 10, 10)] {
@@ -161,7 +161,7 @@ fn precedence_is_by_the_names_of_overrides() {
 }
 
 #[test]
-fn a_change_keeps_to_the_budget_and_leaves_others_alone() {
+fn override_change_respects_the_budget_and_spares_unaffected_clusters() {
     let mut fleet = rolling();
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -201,7 +201,7 @@ fn a_change_keeps_to_the_budget_and_leaves_others_alone() {
 }
 
 #[test]
-fn without_the_override_clusters_go_back_one_by_one() {
+fn deleted_override_is_removed_one_cluster_at_a_time() {
     let mut fleet = rolling();
     let version = ro("app", "o-0", &[rule(&["a", "b", "c"], "1")]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -215,12 +215,12 @@ fn without_the_override_clusters_go_back_one_by_one() {
     assert_eq!(named(&fleet), ["a: ", "b: ", "c: app/o-0"]);
 }
 
-/// The override can't be applied on the cluster, whose objects were available before.
+/// Reports that the override can't be applied on a cluster whose objects were available before.
 fn refuse(fleet: &mut Fleet, cluster: &str) {
     refuse_with(fleet, cluster, &[(Stage::Available, "True")]);
 }
 
-/// The override can't be applied on the cluster; `left` is the rest of its status.
+/// Reports that the override can't be applied on the cluster. `left` is the rest of its status.
 fn refuse_with(fleet: &mut Fleet, cluster: &str, left: &[(Stage, &str)]) {
     let none = Groups::default();
     let digest = digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides);
@@ -247,7 +247,7 @@ fn refuse_with(fleet: &mut Fleet, cluster: &str, left: &[(Stage, &str)]) {
 }
 
 #[test]
-fn a_cluster_that_can_not_have_it_holds_up_no_other() {
+fn override_failure_on_one_cluster_does_not_block_others() {
     let mut fleet = rolling();
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -277,7 +277,7 @@ fn a_cluster_that_can_not_have_it_holds_up_no_other() {
 
 /// The override is wrong from the beginning, so the cluster never had anything that could be available.
 #[test]
-fn a_cluster_that_never_had_it_holds_up_no_other() {
+fn override_failure_on_first_delivery_does_not_block_others() {
     for reports_diff in [false, true] {
         let mut fleet = rolling();
         if reports_diff {
@@ -290,7 +290,7 @@ fn a_cluster_that_never_had_it_holds_up_no_other() {
         fleet.report(&["b", "c"]);
         refuse_with(&mut fleet, "a", &[]);
         fleet.latest = snapshot(1);
-        // It gets another chance, and fails again.
+        // Cluster a gets the new version first, and fails again.
         fleet.carry_out();
         refuse_with(&mut fleet, "a", &[]);
         for next in ["b", "c"] {
@@ -306,7 +306,7 @@ fn a_cluster_that_never_had_it_holds_up_no_other() {
     }
 }
 
-/// The status from delivery if the content of a cluster can't be built.
+/// Sets the status that delivery writes if the content of a cluster can't be built.
 pub fn say_refused(fleet: &mut Fleet, cluster: &str, refusal: &Refusal) {
     let none = Groups::default();
     let digest = digest_of(&fleet.live[cluster], &none, &fleet.latest, &fleet.overrides).unwrap();
@@ -327,7 +327,7 @@ fn breaks(fleet: &mut Fleet, cluster: &str) {
 /// Content that can't be placed at all changes nothing on the first cluster that is assigned it: its old content
 /// still serves, and counts. But the fault affects the whole version, and a hub with other flags may place it later.
 #[test]
-fn content_that_can_not_be_placed_goes_no_further_and_takes_nothing_away() {
+fn unplaceable_content_stops_the_rollout_without_reducing_availability() {
     let bad = Refusal::Content("envelope e: no".to_owned());
     let mut fleet = rolling();
     fleet.carry_out();
@@ -366,10 +366,10 @@ fn content_that_can_not_be_placed_goes_no_further_and_takes_nothing_away() {
     }
 }
 
-/// Clusters on which a version has failed do not become free because the next one fails, too. Otherwise, each version
-/// would take down as many more clusters as the strategy allows.
+/// A cluster on which one version has failed still counts against the budget if the next one can't be built. Otherwise,
+/// each version would take down as many more clusters as the strategy allows.
 #[test]
-fn a_cluster_that_was_disturbed_costs_its_turn_though_it_refuses() {
+fn broken_cluster_still_uses_the_budget_after_an_override_fails() {
     let bad = Refusal::Override("cluster a: no such path".to_owned());
     let mut fleet = rolling();
     fleet.carry_out();
@@ -383,7 +383,7 @@ fn a_cluster_that_was_disturbed_costs_its_turn_though_it_refuses() {
     say_refused(&mut fleet, "a", &bad);
     assert!(is_quiet(&fleet.plan()), "b and c are all that serve");
 
-    // The same without any report about the content that was sent in between.
+    // The same holds if the cluster never reported on the version in between.
     let mut fleet = rolling();
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -411,7 +411,7 @@ fn delivered(fleet: &Fleet) -> Vec<&str> {
 }
 
 #[test]
-fn labels_that_change_together_reach_clusters_one_by_one() {
+fn simultaneous_label_changes_roll_out_one_cluster_at_a_time() {
     let mut fleet = rolling();
     let version = cro("o-0", &[track_rule()]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -444,7 +444,7 @@ fn labels_that_change_together_reach_clusters_one_by_one() {
 }
 
 #[test]
-fn a_label_that_nothing_looks_at_changes_nothing() {
+fn changing_a_label_that_no_override_uses_changes_nothing() {
     let mut fleet = rolling();
     let version = cro("o-0", &[rule(&["a", "b", "c"], "1")]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -455,9 +455,9 @@ fn a_label_that_nothing_looks_at_changes_nothing() {
     assert_eq!(delivered(&fleet), ["a", "b", "c"]);
 }
 
-/// A binding of an earlier release has no record. It gets one, and nothing else happens.
+/// A binding of an earlier release records no permitted effect. It gets the record, and its digest stays the same.
 #[test]
-fn what_runs_without_leave_is_given_it() {
+fn legacy_binding_gets_its_current_override_effect_recorded() {
     let mut fleet = rolling();
     let version = cro("o-0", &[track_rule()]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -479,7 +479,7 @@ fn what_runs_without_leave_is_given_it() {
 
 /// A binding of an earlier release has no record of labels. It gets one, and nothing else happens.
 #[test]
-fn under_external_a_changed_label_changes_nothing() {
+fn label_change_is_not_rolled_out_under_external_strategy() {
     let mut fleet = rolling();
     let version = cro("o-0", &[track_rule()]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -510,7 +510,7 @@ fn under_external_a_changed_label_changes_nothing() {
 }
 
 #[test]
-fn a_label_that_waits_for_its_turn_still_waits_under_external() {
+fn pending_label_change_still_waits_after_switching_to_external() {
     let mut fleet = rolling();
     let version = cro("o-0", &[track_rule()]);
     fleet.overrides = resolved(from_ref(&version), &[]);
@@ -541,7 +541,7 @@ fn clusters_wait_for_a_kept_override_whose_snapshot_is_lost() {
 
 /// While nothing is decided for a placement, its status lists the clusters that still need a change from the rollout.
 #[test]
-fn who_is_behind_on_the_latest_snapshot() {
+fn bindings_with_outdated_overrides_or_strategy_are_behind() {
     let mut fleet = rolling();
     fleet.overrides = resolved(&[cro("o-0", &[rule(&["a", "b"], "1")])], &[]);
     fleet.carry_out();

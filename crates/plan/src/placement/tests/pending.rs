@@ -20,7 +20,7 @@ fn pending(version: Version, trouble: StoreFailure, named: &[Version]) -> Resolv
 }
 
 #[test]
-fn nothing_moves_until_the_new_version_has_its_snapshot() {
+fn affected_cluster_waits_until_the_override_has_a_snapshot() {
     let v0 = cro("o-0", &[rule(&["a"], "1"), rule(&["c"], "1")]);
     let v1 = cro("o-1", &[rule(&["a"], "2")]);
     for trouble in [
@@ -63,10 +63,10 @@ fn notes(fleet: &Fleet) -> Vec<String> {
     fleet.overrides.notes(&bindings)
 }
 
-/// A user who can write overrides but no snapshots, or too large ones, can block only the clusters that he could
-/// change anyway.
+/// A user who can write overrides but no snapshots, or too large ones, can block only the clusters that the override
+/// would change anyway.
 #[test]
-fn a_version_that_is_not_stored_holds_up_nothing_that_it_does_not_change() {
+fn unstored_override_does_not_block_unaffected_clusters() {
     let v0 = cro("o-0", &[rule(&["a", "b"], "1"), rule(&["c"], "9")]);
     let nowhere = cro("p-0", &[rule(&["x"], "1")]);
     let elsewhere = cro("o-1", &[rule(&["a", "b"], "1"), rule(&["x"], "9")]);
@@ -105,7 +105,7 @@ fn refusal() -> StoreFailure {
     StoreFailure::Refused("exceeded quota".to_owned())
 }
 
-/// What delivery does with the overrides of the binding.
+/// Simulates delivery to a cluster. Returns the errors about missing override snapshots.
 fn deliver(fleet: &mut Fleet, cluster: &str) -> Vec<String> {
     let versions = fleet.overrides.versions(&fleet.live[cluster].spec);
     let missing: Vec<String> = versions
@@ -122,7 +122,7 @@ fn deliver(fleet: &mut Fleet, cluster: &str) -> Vec<String> {
 
 /// A version that the server rejects is treated like one that can't be applied.
 #[test]
-fn a_version_that_can_not_be_stored_stops_the_clusters_that_it_would_change() {
+fn rejected_override_snapshot_stops_only_the_affected_clusters() {
     let v0 = cro("o-0", &[rule(&["a"], "1")]);
     let v1 = cro("o-1", &[rule(&["a"], "2")]);
     let mut fleet = rolling();
@@ -148,7 +148,7 @@ fn a_version_that_can_not_be_stored_stops_the_clusters_that_it_would_change() {
     // After a crash, the rejection is not known yet. Nothing changes, and above all, nothing is reverted.
     fleet.overrides = pending(v1.clone(), StoreFailure::None, &[]);
     assert!(is_quiet(&fleet.plan()));
-    // It is stored after all. That alone is not a permission.
+    // The snapshot is finally stored. Delivery still waits until the rollout permits its effect.
     fleet.overrides = resolved(from_ref(&v1), &[]);
     let would = fleet.overrides.effect(&fleet.live["a"].spec).unwrap();
     assert!(must_wait(&fleet.live["a"], would));
@@ -158,9 +158,8 @@ fn a_version_that_can_not_be_stored_stops_the_clusters_that_it_would_change() {
     assert!(is_quiet(&fleet.plan()));
 }
 
-/// This also applies to content that is placed for the first time.
 #[test]
-fn what_can_not_be_stored_keeps_no_other_cluster_from_its_first_content() {
+fn unstored_override_does_not_block_first_delivery_to_other_clusters() {
     for (trouble, bound) in [(StoreFailure::None, 2), (refusal(), 3)] {
         let mut fleet = rolling();
         fleet.overrides = pending(cro("o-0", &[rule(&["a"], "1")]), trouble.clone(), &[]);

@@ -30,7 +30,7 @@ fn fixed(names: &[&str]) -> PlacementPolicy {
     }
 }
 
-/// A placement of which bindings name these policy snapshots.
+/// The picture of a placement whose bindings refer to the policy snapshots in `named`.
 fn picture(
     policy: Option<&PlacementPolicy>,
     generation: i64,
@@ -55,7 +55,7 @@ fn picture(
     }
 }
 
-/// A sequence of policies. Each plan is carried out except the last one, which is returned.
+/// Plans each policy in turn. Carries out every plan except the last one, which it returns.
 fn last_plan(
     policies: &[Option<PlacementPolicy>],
     limit: usize,
@@ -82,7 +82,7 @@ fn last_plan(
 }
 
 #[test]
-fn what_makes_a_new_version() {
+fn policy_changes_other_than_scaling_create_a_snapshot() {
     struct Row {
         what: &'static str,
         policies: Vec<Option<PlacementPolicy>>,
@@ -122,9 +122,8 @@ fn what_makes_a_new_version() {
     }
 }
 
-/// While a binding refers to the policy that selected it, that policy is kept.
 #[test]
-fn what_a_binding_names_does_not_expire() {
+fn policy_snapshot_used_by_a_binding_does_not_expire() {
     let policies = [Some(fixed(&["a"])), Some(fixed(&["b"]))];
     let (store, _) = last_plan(&policies, 1);
     for (named, expired) in [(None, 1), (Some("p-0"), 0), (Some("p-1"), 1)] {
@@ -136,7 +135,7 @@ fn what_a_binding_names_does_not_expire() {
 
 /// A snapshot from another hub or an earlier version stays the latest. After a restore, no name is used twice.
 #[test]
-fn whoever_made_a_snapshot_of_the_policy_it_stays() {
+fn policy_snapshot_from_kubefleet_or_an_earlier_release_is_reused() {
     let stored = |policy: Option<PlacementPolicy>, hash: &str| {
         let spec = PolicySnapshotSpec {
             policy,
@@ -187,7 +186,7 @@ fn whoever_made_a_snapshot_of_the_policy_it_stays() {
 }
 
 #[test]
-fn scaling_is_an_annotation_and_a_second_pass_writes_nothing() {
+fn scaling_pick_n_updates_the_snapshot_annotations_once() {
     let (_, plan) = last_plan(&[Some(pick_n(1)), Some(pick_n(3))], 10);
     let changed = &plan.update[0];
     assert_eq!(changed.annotations()[labels::NUMBER_OF_CLUSTERS], "3");
@@ -198,7 +197,7 @@ fn scaling_is_an_annotation_and_a_second_pass_writes_nothing() {
 }
 
 #[test]
-fn exactly_one_is_latest_and_history_is_bounded() {
+fn one_policy_snapshot_is_latest_and_old_ones_expire() {
     let policies: Vec<_> = ["a", "b", "c", "d"]
         .iter()
         .map(|name| Some(fixed(&[name])))
@@ -220,9 +219,8 @@ fn exactly_one_is_latest_and_history_is_bounded() {
     assert_eq!(plan.update[0].labels()[labels::IS_LATEST_SNAPSHOT], "false");
 }
 
-/// The latest snapshot shows for which generation the bindings were decided.
 #[test]
-fn which_generation_is_in_force() {
+fn decided_generation_comes_from_the_newest_snapshot_with_a_status() {
     let snapshot = |name: &str, index: &str, decided: Option<i64>| {
         let mut snapshot = PolicySnapshot::new(name, Default::default());
         snapshot

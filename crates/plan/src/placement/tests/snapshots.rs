@@ -51,7 +51,7 @@ fn plan_of(
     })
 }
 
-/// A placement that keeps so many snapshots.
+/// The picture of a placement that keeps `limit` snapshots.
 fn picture(limit: usize, strategy: RolloutStrategyType) -> Picture {
     let mut placement = Placement::new("p", Default::default());
     placement.metadata.uid = Some("u".to_owned());
@@ -144,7 +144,7 @@ fn labelled_latest(store: &Store) -> Vec<&str> {
 }
 
 #[test]
-fn the_first_snapshot_has_index_0_and_nothing_is_written_twice() {
+fn first_snapshot_has_index_0_and_is_written_once() {
     let mut store = Store::new();
     let content = [manifest("a", 1)];
     let first = plan_of(&store, &content, 10, &[]);
@@ -167,7 +167,7 @@ fn the_first_snapshot_has_index_0_and_nothing_is_written_twice() {
 
 /// After a restore, snapshots are missing that bindings and runs still refer to.
 #[test]
-fn a_new_snapshot_takes_no_name_that_somebody_still_names() {
+fn new_snapshot_does_not_reuse_a_name_still_in_use() {
     let rows: [(&str, &[&str], &[&str], &str); 6] = [
         ("nobody", &[], &[], "p-0-snapshot"),
         ("a binding or a run", &["p-4-snapshot"], &[], "p-5-snapshot"),
@@ -204,7 +204,7 @@ fn a_new_snapshot_takes_no_name_that_somebody_still_names() {
 }
 
 #[test]
-fn an_empty_selection_is_a_version_too() {
+fn empty_selection_gets_a_snapshot() {
     let mut store = Store::new();
     settle(&mut store, &[], 10, &[]);
     assert_eq!(labelled_latest(&store), ["p-0-snapshot"]);
@@ -220,7 +220,7 @@ fn going_back_to_earlier_content_is_a_new_version() {
 }
 
 #[test]
-fn large_content_is_cut_in_order_with_the_master_written_last() {
+fn large_content_is_split_in_order_with_the_master_last() {
     let content: Vec<_> = (0..5)
         .map(|n| manifest(&format!("m{n}"), PART_LIMIT / 2 - 1000))
         .collect();
@@ -248,9 +248,8 @@ fn large_content_is_cut_in_order_with_the_master_written_last() {
     }
 }
 
-/// The parts of a group are read in the order of their positions, whatever the order of the list.
 #[test]
-fn parts_are_read_in_their_order() {
+fn snapshot_parts_are_read_in_numeric_order() {
     let content: Vec<_> = (0..13)
         .map(|n| manifest(&format!("m{n:02}"), PART_LIMIT - 1000))
         .collect();
@@ -260,7 +259,7 @@ fn parts_are_read_in_their_order() {
         .iter()
         .map(|object| Arc::new(meta_of(object.metadata.clone())))
         .collect();
-    // By name, as a list gives them: p-0-10 comes before p-0-2.
+    // Sort by name, as the API server does: p-0-10 comes before p-0-2.
     known.sort_by_key(|meta| meta.name_any());
     let groups = Groups::of(&known);
     let (_, group) = groups.latest().unwrap();
@@ -269,7 +268,7 @@ fn parts_are_read_in_their_order() {
 }
 
 #[test]
-fn an_object_above_the_limit_gets_a_part_of_its_own() {
+fn oversized_object_gets_its_own_snapshot_part() {
     let content = [
         manifest("a", 10),
         manifest("b", PART_LIMIT + 10),
@@ -285,7 +284,7 @@ fn an_object_above_the_limit_gets_a_part_of_its_own() {
 }
 
 #[test]
-fn history_keeps_what_is_in_use() {
+fn history_limit_keeps_snapshots_that_are_in_use() {
     let rows: [(usize, &[&str], &[&str]); 4] = [
         (
             10,
@@ -304,7 +303,7 @@ fn history_keeps_what_is_in_use() {
     for (limit, in_use, kept) in rows {
         let mut store = Store::new();
         for content in 0..4 {
-            // Bindings name what there is.
+            // Bindings can refer only to snapshots that exist.
             let in_use = if store.is_empty() { &[] } else { in_use };
             settle(&mut store, &[manifest("a", content)], limit, in_use);
         }
@@ -318,7 +317,7 @@ fn history_keeps_what_is_in_use() {
 
 /// Under External, a version that no run has rolled out can't be a target of a rollback.
 #[test]
-fn history_keeps_what_was_rolled_out() {
+fn history_limit_prefers_rolled_out_snapshots_under_external() {
     let mut store = Store::new();
     for content in 0..6 {
         let known: Vec<_> = store.values().cloned().collect();
@@ -343,7 +342,7 @@ fn history_keeps_what_was_rolled_out() {
 }
 
 #[test]
-fn a_part_that_was_taken_away_makes_the_version_before_it_count() {
+fn snapshot_with_a_deleted_part_is_ignored_and_replaced() {
     let mut store = Store::new();
     settle(&mut store, &[manifest("a", 1)], 10, &[]);
     let large: Vec<_> = (0..3)
@@ -365,7 +364,7 @@ fn a_part_that_was_taken_away_makes_the_version_before_it_count() {
     );
 }
 
-/// Contents that differ, of up to four parts each; made once, for they are large.
+/// Four different contents of four parts each. They are built once because they are large.
 static CONTENTS: LazyLock<Vec<Vec<Arc<Manifest>>>> = LazyLock::new(|| {
     let content = |kind: usize| {
         (0..4)
@@ -381,7 +380,7 @@ proptest! {
     /// The state is valid after each write (docs/architecture.md#safe-to-kill). The content changes repeatedly, each
     /// pass dies after some writes, and the last one completes.
     #[test]
-    fn dying_between_any_two_writes_leaves_a_latest_and_the_next_pass_finishes(
+    fn crash_between_any_two_writes_leaves_a_latest_snapshot(
         passes in prop::collection::vec((0usize..3, 1usize..5, 0usize..8), 1..6),
         limit in 1usize..4,
     ) {

@@ -1,4 +1,5 @@
-//! One plan covers snapshots, runs, bindings and the status, so its later parts must count on its earlier writes.
+//! One plan covers snapshots, runs, bindings and the status, so its later parts must take its earlier writes into
+//! account.
 
 use std::sync::Arc;
 
@@ -34,7 +35,7 @@ fn picture(strategy: &str) -> Picture {
     }
 }
 
-/// The same with a new run.
+/// Like [`picture`], under strategy External and with a new run.
 fn with_run(index: Option<&str>) -> Picture {
     let run = json!({"metadata": {"name": "first", "uid": "r", "generation": 1}, "spec": {"placementName": "web",
         "resourceSnapshotIndex": index, "stagedRolloutStrategyName": "all", "state": "Run"}});
@@ -63,7 +64,7 @@ fn a_run_can_name_the_snapshot_that_the_same_plan_creates() {
 }
 
 #[test]
-fn a_run_starts_with_the_latest_snapshot_only_if_that_is_up_to_date() {
+fn run_starts_only_if_the_latest_snapshot_is_current() {
     let mut picture = with_run(None);
     assert_eq!(plan(&picture).missing, Some(Missing::Current));
     for is_current in [true, false] {
@@ -74,7 +75,7 @@ fn a_run_starts_with_the_latest_snapshot_only_if_that_is_up_to_date() {
 }
 
 #[test]
-fn a_run_asks_for_the_next_reconcile_only_if_it_has_a_next_step() {
+fn run_requeues_only_if_it_has_a_next_step() {
     let mut picture = with_run(Some("0"));
     for (step, continues) in [
         ("it is initialized", true),
@@ -107,7 +108,7 @@ fn the_status_counts_new_bindings_unless_their_writes_fail() {
 }
 
 #[test]
-fn while_the_selection_is_unknown_only_bindings_of_leaving_clusters_change() {
+fn unknown_selection_changes_only_bindings_of_leaving_clusters() {
     let mut picture = picture("RollingUpdate");
     picture.bindings = plan(&picture).bindings.after(&[], NOW);
     picture.unselected = Some(SelectError::User("no such kind".to_owned()));
