@@ -2,7 +2,7 @@
 //!
 //! | binding | index | conditions |
 //! |---|---|---|
-//! | none that counts | none | RolloutStarted Unknown |
+//! | no relevant binding | none | RolloutStarted Unknown |
 //! | refers to no snapshot | none | a fresh RolloutStarted False is copied, otherwise RolloutStarted Unknown |
 //! | refers to a snapshot | the one that the cluster runs | copied in order while fresh and True; the first other one is the last |
 //!
@@ -27,7 +27,7 @@ const LIST_LIMIT: usize = 100;
 
 /// A cluster's entry, and the facts that the roll-up needs.
 pub struct Cluster<'a> {
-    /// The cluster.
+    /// Name of the cluster.
     pub name: &'a str,
     /// The entry in the status.
     pub entry: PerClusterPlacementStatus,
@@ -54,7 +54,7 @@ pub enum Target {
 }
 
 impl Cluster<'_> {
-    /// Status of a condition; none if the chain ended before it.
+    /// Returns the status of a stage's condition, or `None` if the chain ended before that stage.
     pub const fn status(&self, stage: Stage) -> Option<Status> {
         self.statuses[stage as usize]
     }
@@ -139,7 +139,7 @@ pub fn extend(entry: &mut PerClusterPlacementStatus, condition: Condition) {
     list.insert(list.len().saturating_sub(1), condition);
 }
 
-/// The entry without a name for a slot that found no cluster. `decision` explains why a cluster was not selected.
+/// Builds the nameless entry for a slot that has no cluster. `decision` explains why a cluster was not selected.
 pub fn unfilled(
     view: &AggregateView<'_>,
     decision: &ClusterDecision,
@@ -360,7 +360,7 @@ fn filled<T: Clone>(list: Option<&Vec<T>>) -> Option<Vec<T>> {
     list.filter(|items| !items.is_empty()).cloned()
 }
 
-/// Sorted by identity and then cut, so that the same ones remain every time. Only those are cloned.
+/// Sorts by identity and then truncates, so that the same items remain every time. Clones only those items.
 fn sorted<T: Clone>(
     list: Option<&Vec<T>>,
     identity: impl Fn(&T) -> &ResourceIdentifier,

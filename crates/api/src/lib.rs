@@ -1,8 +1,8 @@
 //! The placement API: kinds, conditions, reasons, names and labels.
 //!
-//! Every other crate speaks in these types. They mirror the API groups `placement.kubernetes-fleet.io`
-//! and `cluster.kubernetes-fleet.io`, field by field (`docs/extensions.md` lists what we add), and
-//! [`crd`] turns them into the CustomResourceDefinitions that `windlass crds` prints.
+//! Every other crate uses these types. They mirror the API groups `placement.kubernetes-fleet.io` and
+//! `cluster.kubernetes-fleet.io`, field by field (`docs/extensions.md` lists what we add), and [`crd`] turns them into
+//! the CustomResourceDefinitions that `windlass crds` prints.
 //!
 //! Both served versions, `v1` and `v1beta1` (storage), share one schema: a field that upstream has in
 //! only one of them exists in both here, so that a write through either never drops one. That is why
@@ -58,10 +58,10 @@ pub const CLUSTER_GROUP: &str = "cluster.kubernetes-fleet.io";
 pub const STORAGE_VERSION: &str = "v1beta1";
 /// Every served version; the first is the one that discovery prefers.
 pub const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
-/// Those of overrides and their snapshots: many a manifest that people have still says v1alpha1.
+/// Served versions of overrides and their snapshots. Many existing manifests still use `v1alpha1`.
 pub const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
-/// Those of the cluster-scoped kinds of update runs, for the same reason.
+/// Served versions of the cluster-scoped kinds of update runs. Many existing manifests still use `v1alpha1`.
 pub const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;
-/// Those of evictions and disruption budgets before they got `v1`.
+/// Served versions of evictions and disruption budgets before `v1` was added.
 #[deprecated(note = "they are served in the versions of SERVED_VERSIONS_OF_OVERRIDES")]
 pub const SERVED_VERSIONS_OF_EVICTIONS: [&str; 2] = ["v1alpha1", "v1beta1"];

@@ -1,7 +1,7 @@
-//! Staged update runs: a version goes to the clusters of a placement stage by
-//! stage, with approvals and waits between.
+//! Staged update runs: a run rolls out a version to the clusters of a placement stage by stage, with approvals and
+//! waits between the stages.
 //!
-//! Each kind comes in two scopes with one shape ([`crate::scoped`]).
+//! Each kind exists in two scopes, which share one type ([`crate::scoped`]).
 
 mod stored;
 

@@ -32,7 +32,7 @@ pub enum EvictionTarget<'a> {
 /// Everything that determines the evictions of one placement.
 #[derive(Clone, Copy, Debug)]
 pub struct EvictionView<'a> {
-    /// The placement.
+    /// The state of the placement.
     pub placement: EvictionTarget<'a>,
     /// All its bindings, in any order.
     pub bindings: &'a [EvictionBinding<'a>],
@@ -45,11 +45,11 @@ pub struct EvictionView<'a> {
 /// The facts about a binding that the planner needs.
 #[derive(Clone, Debug)]
 pub struct EvictionBinding<'a> {
-    /// Its UID.
+    /// UID of the binding.
     pub uid: &'a str,
     /// Its target cluster.
     pub cluster: &'a str,
-    /// Its state.
+    /// The binding's `spec.state`.
     pub state: BindingState,
     /// It is Unscheduled, and was Bound before, so its cluster may still have the resources.
     pub previously_bound: bool,
@@ -76,9 +76,9 @@ pub struct EvictionPlan {
 pub struct Verdict {
     /// Name of the eviction.
     pub eviction: String,
-    /// The outcome.
+    /// What happens to the eviction.
     pub outcome: Outcome,
-    /// Why.
+    /// The explanation of the outcome.
     pub why: Why,
 }
 

@@ -29,7 +29,7 @@ pub struct RolloutBinding<'a> {
     pub name: &'a str,
     /// Its target cluster.
     pub cluster: &'a str,
-    /// Its state.
+    /// The binding's `spec.state`.
     pub state: BindingState,
     /// It has a deletion timestamp.
     pub deleting: bool,

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn only_transitions_of_a_repository_are_news() {
+    fn only_condition_changes_of_a_repository_cause_events() {
         let healthy: &[_] = &[("Ready", "True", "Success"), ("Synced", "True", "Success")];
         let stale: &[_] = &[
             ("Ready", "True", "Success"),
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn another_render_is_news_and_the_same_one_is_not() {
+    fn new_render_causes_an_event_and_the_same_render_does_not() {
         let done = conditions(&[
             ("Rendered", "True", "Rendered"),
             ("Ready", "True", "Available"),

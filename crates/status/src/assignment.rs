@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_counts_but_defaults_and_empty_lists_do_not() {
+    fn equality_compares_every_part_but_ignores_defaults() {
         let plain = spec(json!({}));
         let verbose = spec(
             json!({"clusterResourceOverrideSnapshots": [], "resourceOverrideSnapshots": [],
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn bindings_and_run_records_keep_every_part() {
+    fn assignment_round_trips_through_bindings_and_run_records() {
         let apply = ApplyStrategy::default();
         for changed in changes() {
             let assignment = Assignment::of(&changed);

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn when_a_clock_starts() {
+    fn clock_restarts_unless_it_runs_for_the_same_digest() {
         let (one, other) = (Digest::of_bytes(b"1"), Digest::of_bytes(b"2"));
         let about = one.to_string();
         let rows = [
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn no_limit_is_never_over() {
+    fn missing_or_overflowing_timeout_never_expires() {
         let now = Timestamp::MAX;
         assert!(!is_over(deadline(at(0), None), now));
         assert!(!is_over(deadline(now, Some(SignedDuration::MAX)), now));
@@ -102,7 +102,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn time_is_up_exactly_after_the_timeout(since in 0_i64..1_000_000, timeout in 0_i64..100_000, passed in 0_i64..200_000) {
+        fn deadline_passes_exactly_at_the_timeout(since in 0_i64..1_000_000, timeout in 0_i64..100_000, passed in 0_i64..200_000) {
             let deadline = deadline(at(since), Some(SignedDuration::from_secs(timeout)));
             prop_assert_eq!(is_over(deadline, at(since + passed)), passed >= timeout);
         }

@@ -11,9 +11,9 @@ const MESSAGE_LIMIT: usize = 32_768;
 /// A condition without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewCondition<'a> {
-    /// Type.
+    /// The condition's type, such as `Ready`.
     pub type_: &'a str,
-    /// Status.
+    /// True, False or Unknown.
     pub status: Status,
     /// Reason, one CamelCase word.
     pub reason: &'a str,
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_moves_only_with_the_status() {
+    fn transition_time_changes_only_with_the_status() {
         let mut list = Vec::new();
         let rows = [
             (Status::True, "a", 10, true, 10),
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_whole_seconds_and_never_ahead() {
+    fn transition_times_are_whole_seconds_and_never_in_the_future() {
         let now = Timestamp::new(10, 999_999_999).unwrap();
         let built = ready(Status::True, "").build(&[], now);
         assert_eq!(built.last_transition_time.0, at(10));
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_cut_at_what_the_api_accepts() {
+    fn long_message_is_truncated_to_the_api_limit() {
         let built = ready(Status::True, &format!("x{}", "é".repeat(20_000))).build(&[], at(1));
         assert_eq!(built.message.len(), MESSAGE_LIMIT);
         assert!(built.message.starts_with("xé") && built.message.ends_with("éé"));
@@ -173,7 +173,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn setting_twice_changes_nothing_more(statuses in proptest::collection::vec(0..3_u8, 1..9)) {
+        fn setting_a_condition_is_idempotent(statuses in proptest::collection::vec(0..3_u8, 1..9)) {
             let mut list = Vec::new();
             for (at_, word) in statuses.iter().enumerate() {
                 let status = [Status::True, Status::False, Status::Unknown][usize::from(*word)];

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn timeouts() {
+    fn timeout_has_a_default_and_zero_disables_it() {
         for (text, expected) in [
             (None, Some(TIMEOUT)),
             (Some("0s"), None),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn amounts() {
+    fn amounts_parse_as_counts_or_percentages_rounded_up() {
         let rows = [
             (text("25%"), 5, Some(2)),
             (text("25%"), 4, Some(1)),
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn absent_fields() {
+    fn absent_or_invalid_fields_get_their_defaults() {
         let rolling = EffectiveRolling::of(None);
         assert_eq!(
             rolling,
@@ -261,7 +261,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_share_is_the_smallest_number_that_covers_it(share in 0..=100_u32, total in 0..100_000_u32) {
+        fn percentage_is_rounded_up_to_the_next_whole_number(share in 0..=100_u32, total in 0..100_000_u32) {
             let number = u64::from(Amount::Percent(share).of_total(total));
             let exact = u64::from(share) * u64::from(total);
             prop_assert!(number * 100 >= exact);

@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn known_answers() {
+    fn digests_match_known_sha256_values() {
         let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
         assert_eq!(Digest::of_bytes(b"abc").to_string(), abc);
         assert!(Digest::of_bytes(b"abc").is(abc));
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn only_64_lower_case_digits_are_a_digest() {
+    fn digest_parser_requires_64_lower_case_hex_digits() {
         let good = Digest::of_bytes(b"").to_string();
         let long = format!("{good}0");
         for bad in ["", "abc", &good[1..], &long, &good.to_uppercase()] {
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn every_input_counts() {
+    fn snapshot_hash_and_overrides_change_the_binding_digest() {
         let all = [
             digest(None, &[], "h"),
             digest(None, &[], "i"),
@@ -263,7 +263,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn text_form_round_trips(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
+        fn digest_round_trips_through_text_and_json(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
             let digest = Digest::of_bytes(&bytes);
             prop_assert_eq!(digest.to_string().parse(), Ok(digest));
             let json = serde_json::to_string(&digest).unwrap();

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_schema_lets_through_is_read() {
+    fn durations_that_match_the_schema_are_parsed() {
         let millis = SignedDuration::from_millis;
         for (text, expected) in [
             ("0s", millis(0)),
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_nothing() {
+    fn durations_outside_the_schema_are_rejected() {
         for text in [
             "", "0", "5", "s", "5 s", " 5s", "5s ", "-5s", "+5s", "05s", "00s", ".5s", "5.s",
             "1..5s", "5ms", "5us", "5d", "5sx", "x5s", "5s5", "1e3s", "٣s", "5ſ", "5s\n",
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_may_be_written_as_in_go() {
+    fn flag_durations_accept_go_syntax() {
         for (text, expected) in [
             ("500ms", Some(500)),
             ("1s500ms", Some(1_500)),
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_can_read_it() {
+    fn durations_are_formatted_as_hours_minutes_and_seconds() {
         for (millis, expected) in [
             (-5, "0s"),
             (0, "0s"),
@@ -205,13 +205,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_shown_can_be_read(seconds in 0..i64::MAX, nanos in 0..1_000_000_000_i32) {
+        fn formatted_duration_parses_to_the_same_value(seconds in 0..i64::MAX, nanos in 0..1_000_000_000_i32) {
             let duration = SignedDuration::new(seconds, nanos);
             prop_assert_eq!(parse(&show(duration)), Some(duration));
         }
 
         #[test]
-        fn any_text_is_survived(text in "[0-9.smhx]{0,40}") {
+        fn parser_accepts_exactly_the_schema_pattern(text in "[0-9.smhx]{0,40}") {
             let known = regex_like(&text);
             prop_assert_eq!(parse(&text).is_some(), known, "{}", text);
         }

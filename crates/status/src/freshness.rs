@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn digest_first_generation_otherwise() {
+    fn freshness_uses_the_digest_and_falls_back_to_the_generation() {
         let wanted = Digest::of_bytes(b"wanted");
         let same = wanted.to_string();
         let other = Digest::of_bytes(b"other").to_string();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn no_status_is_not_fresh() {
+    fn binding_without_a_status_is_not_fresh() {
         let mut binding = binding(None, Some(7));
         binding.status = None;
         assert_eq!(Freshness::of(&binding, None), Freshness::Nothing);

@@ -86,7 +86,7 @@ impl fmt::Display for Override {
 /// The health of an object, and where the result comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Health {
-    /// The result.
+    /// The status, with its reason and message.
     pub verdict: Verdict,
     /// The override that applied; none if the result is that of kstatus.
     pub by: Option<Override>,

@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn structs_have_their_fields_in_order_and_nothing_empty() {
+    fn structs_are_written_in_go_field_order_without_empty_fields() {
         for (value, text) in [
             (
                 json!({"affinity": {}, "clusterNames": [], "placementType": "PickAll",
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn both_forms_are_the_same_whoever_has_stored_a_namespace() {
+    fn hashes_are_equal_with_and_without_the_namespace_spec() {
         let namespace = |spec: &Value| {
             let mut object =
                 json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "a"}});
@@ -396,7 +396,7 @@ mod tests {
 
     /// Objects that a KubeFleet hub has stored, with their hashes.
     #[test]
-    fn policies_and_overrides_have_the_hashes_that_kubefleet_gives_them() {
+    fn policy_and_override_hashes_match_kubefleet() {
         for (policy, hash) in [
             (
                 json!({"placementType": "PickAll"}),

@@ -8,13 +8,13 @@ const OMITTED: &str = " omitted to limit the size of the status";
 /// Follows a number.
 const AVAILABLE: &str = " of the omitted clusters available";
 
-/// The note about so many clusters or resources without an entry.
+/// The note that `count` clusters or resources have no entry.
 #[must_use]
 pub fn omitted_note(count: usize, noun: &str) -> String {
     format!("{}{OMITTED}", text::count(count, noun))
 }
 
-/// The note that so many of the clusters without an entry are available.
+/// The note that `count` of the clusters without an entry are available.
 #[must_use]
 pub fn available_note(count: usize) -> String {
     format!("{count}{AVAILABLE}")
@@ -46,8 +46,8 @@ fn omitted(status: &PlacementStatus, singular: &str) -> usize {
     notes(status).find_map(count).unwrap_or(0)
 }
 
-/// How many of the omitted clusters are available and reachable. None if the status does not say it: the placement is complete, or an
-/// earlier release wrote the status.
+/// How many of the omitted clusters are available and reachable. `None` if the status does not say so, because the
+/// placement is complete or an earlier release wrote the status.
 #[must_use]
 pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
     notes(status).find_map(|note| note.strip_suffix(AVAILABLE)?.parse().ok())

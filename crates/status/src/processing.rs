@@ -61,7 +61,7 @@ pub struct Facts<'a> {
     pub contact: Contact,
     /// Generation of the binding, which new conditions get.
     pub generation: Option<i64>,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
 }
 
@@ -89,7 +89,7 @@ pub struct Clock {
     pub wake: Wake,
 }
 
-/// See the table of the module. `list` are the new conditions of the status.
+/// Computes the state of a binding's processing clock. `list` are the new conditions of its status.
 #[must_use]
 pub fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
     let is_true = |stage: &&Stage| conditions::is_true(list, stage.as_str());

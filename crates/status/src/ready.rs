@@ -39,7 +39,7 @@ pub enum Readiness {
 /// The input of [`classify`].
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
-    /// The binding.
+    /// The binding to classify.
     pub binding: &'a Binding,
     /// Digest of what its spec asks for; none if that is unknown.
     pub desired_digest: Option<Digest>,
@@ -248,7 +248,7 @@ mod tests {
         Timestamp::from_second(second).unwrap()
     }
 
-    /// `conditions`: type, status, reason, all of generation 1, as is the binding.
+    /// A binding of generation 1. Each condition is (type, status, reason), and has observed `generation`.
     fn binding(list: &[(Stage, &str, &str)], generation: i64) -> Binding {
         let mut binding = Binding::default();
         binding.metadata.generation = Some(1);
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_says_it_failed_has_until_its_time_is_up() {
+    fn failed_object_counts_as_in_progress_until_the_timeout() {
         let failed: windlass_api::placement::FailedResourcePlacement = serde_json::from_value(
             serde_json::json!({"version": "v1", "kind": "Site", "name": "a", "condition": {
                 "type": "Available", "status": "False", "reason": "Failed", "message": "Stalled",
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn one_condition() {
+    fn single_condition_decides_readiness_only_if_fresh_and_reachable() {
         use Readiness::InProgress;
         for (row, (stage, status, reason, now, expected)) in rows().into_iter().enumerate() {
             let fresh = binding(&[(stage, status, reason)], 1);
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_was_left_alone_is_undisturbed() {
+    fn override_failure_leaves_an_available_cluster_undisturbed() {
         use Readiness::{Failed, Undisturbed};
         let refused = (Stage::Overridden, "False", "OverriddenFailed");
         for (status, expected) in [("True", Undisturbed), ("False", Failed(Stage::Overridden))] {
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_refusal_says_of_what_runs_there() {
+    fn readiness_after_a_refusal_depends_on_the_previous_availability() {
         use Readiness::{Failed, Undisturbed, Withheld};
         use Stage::{Available, Overridden, WorkSynchronized};
         let rows = [
@@ -431,9 +431,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_where_nothing_can_be_made() {
+    fn previous_content_is_available_only_by_a_recent_report() {
         use Stage::{Applied, Available, DiffReported, Overridden, WorkSynchronized};
-        // Conditions, how many changes ago they were written, and the result.
+        // Columns: conditions, how many changes ago they were written, the result.
         let available = (Available, "True", "AllWorkAreAvailable");
         let refused = (Overridden, "False", "OverriddenFailed");
         let sent = (WorkSynchronized, "True", "AllWorkSynced");
@@ -482,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_outweighs_a_later_success() {
+    fn failed_stage_takes_precedence_over_a_later_true_stage() {
         let both = binding(
             &[
                 (Stage::Available, "True", "AllWorkAreAvailable"),
@@ -494,7 +494,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_reported_is_in_progress_and_time_does_not_overflow() {
+    fn missing_status_is_in_progress_and_huge_period_does_not_overflow() {
         let mut none = binding(&[], 1);
         none.status = None;
         assert_eq!(class(&none, false, 200), Readiness::InProgress);

@@ -26,7 +26,7 @@ const NAMED: usize = 10;
 /// Everything that determines the stages of a run.
 #[derive(Clone, Copy)]
 pub struct InitView<'a> {
-    /// The run.
+    /// The update run to initialize.
     pub run: &'a UpdateRun,
     /// Why the placement can't have runs, if it can't.
     pub unfit: Option<&'a str>,

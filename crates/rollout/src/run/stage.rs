@@ -13,7 +13,7 @@ use super::view::{RunBinding, RunPlan, is_fresh, version_of};
 use super::walk::{self, Found, Walk, Way, finished_at};
 use super::{room, tasks};
 
-/// The way forward.
+/// The forward direction of a walk, as opposed to a rollback.
 struct Forward<'a> {
     pass: &'a Pass<'a>,
 }

@@ -14,7 +14,7 @@ pub type List = Option<Vec<Condition>>;
 pub struct Stamp {
     /// Generation of the run.
     pub generation: Option<i64>,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
 }
 
@@ -73,17 +73,17 @@ pub fn find(list: &List, type_: RunCondition) -> Option<&Condition> {
     conditions::find(list.as_deref()?, type_.as_str())
 }
 
-/// Its status.
+/// The status of the condition of a type.
 pub fn status(list: &List, type_: RunCondition) -> Option<Status> {
     find(list, type_).map(conditions::status)
 }
 
-/// Whether it is True.
+/// Whether the condition of a type is True.
 pub fn is(list: &List, type_: RunCondition) -> bool {
     status(list, type_) == Some(Status::True)
 }
 
-/// Since when it has had its current status.
+/// When the condition of a type last changed its status.
 pub fn since(list: &List, type_: RunCondition) -> Option<Timestamp> {
     find(list, type_).map(|condition| condition.last_transition_time.0)
 }

@@ -14,7 +14,7 @@ use windlass_status::ready::Readiness;
 /// A run at one moment, and everything that it depends on.
 #[derive(Clone, Copy)]
 pub struct RunView<'a> {
-    /// The run.
+    /// The update run as stored on the hub.
     pub run: &'a UpdateRun,
     /// Every binding of its placement.
     pub bindings: &'a [RunBinding<'a>],
@@ -56,18 +56,18 @@ pub struct Exceptions<'a> {
 /// A member cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Member<'a> {
-    /// Its name.
+    /// Name of the cluster.
     pub name: &'a str,
-    /// Its labels.
+    /// Labels of the cluster.
     pub labels: &'a BTreeMap<String, String>,
 }
 
 /// A binding, and the state of its cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct RunBinding<'a> {
-    /// Its name.
+    /// Name of the binding.
     pub name: &'a str,
-    /// Its spec.
+    /// The binding's current spec.
     pub spec: &'a BindingSpec,
     /// It is being deleted.
     pub deleting: bool,
@@ -159,7 +159,7 @@ impl RunPlan {
 /// An approval request to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ask {
-    /// Its name.
+    /// Name of the request.
     pub name: String,
     /// The stage that it is for.
     pub stage: String,

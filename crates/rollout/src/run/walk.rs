@@ -29,7 +29,7 @@ pub struct Clusters<'a> {
     pub exceptions: &'a Exceptions<'a>,
 }
 
-/// The place of a cluster.
+/// Whether a cluster takes part in a run, and with which binding.
 pub enum Place<'a> {
     /// It has a binding.
     Bound(&'a RunBinding<'a>),
@@ -68,7 +68,7 @@ impl<'a> Clusters<'a> {
         }
     }
 
-    /// The place of a cluster.
+    /// Looks up whether a cluster takes part in the run.
     pub fn place(&self, cluster: &str) -> Place<'a> {
         if !self.is_member(cluster) {
             return Place::Out(
@@ -106,7 +106,7 @@ impl<'a> Clusters<'a> {
 
 /// The parameters of a walk.
 pub struct Walk<'a> {
-    /// The clusters.
+    /// The clusters of the placement.
     pub clusters: &'a Clusters<'a>,
     /// The generation and time for conditions.
     pub stamp: Stamp,

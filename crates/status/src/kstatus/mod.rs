@@ -17,8 +17,9 @@
 //! | 6 | none of these | Current |
 //!
 //! If a field that one of these rows reads has the wrong type, that is an error, so the result is Unknown. `null`
-//! counts as missing in the conditions and in `status`, but not in the three fields of rows 1 and 2. In the rules for
-//! kinds, a number that is not a whole number counts as missing. The values of conditions are case-sensitive.
+//! counts as missing in the conditions and in `status`, but not in `deletionTimestamp`, `generation` and
+//! `observedGeneration`. In the rules for kinds, a number that is not a whole number counts as missing. The values of
+//! conditions are case-sensitive.
 //!
 //! `hack/kstatus-fuzz` compares this with the library over random objects. `tests/kstatus` contains results recorded
 //! from the library: 147 usual cases, and special cases in `found.jsonl`. Add any difference that the comparison
@@ -78,7 +79,7 @@ impl fmt::Display for Status {
 /// The result for an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// Its status.
+    /// The status of the object.
     pub status: Status,
     /// The reason of the library's condition Reconciling (for InProgress) or Stalled (for Failed). None for the other
     /// statuses.
@@ -150,7 +151,8 @@ fn decide(object: &Value, now: Timestamp) -> Result<Verdict, Malformed> {
         .unwrap_or_else(|| Verdict::current("no condition reports that it is not ready")))
 }
 
-/// Row 2. The observed generation is read only if there is a generation.
+/// InProgress if the controller has not observed the latest generation. The observed generation is read only if there
+/// is a generation.
 fn unobserved(object: &Value) -> Result<Option<Verdict>, Malformed> {
     let Some(generation) = nested_integer(object, ["metadata", "generation"])? else {
         return Ok(None);
@@ -168,7 +170,7 @@ fn unobserved(object: &Value) -> Result<Option<Verdict>, Malformed> {
         }))
 }
 
-/// Row 3.
+/// The verdict of the first condition that is Reconciling=True or Stalled=True.
 fn abnormal(conditions: &Conditions<'_>) -> Option<Verdict> {
     conditions
         .iter()
@@ -183,7 +185,7 @@ fn abnormal(conditions: &Conditions<'_>) -> Option<Verdict> {
         })
 }
 
-/// Row 5.
+/// The verdict of the first Ready condition that is True, False or Unknown.
 fn ready(conditions: &Conditions<'_>) -> Option<Verdict> {
     conditions
         .iter()
