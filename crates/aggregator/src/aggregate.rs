@@ -105,7 +105,7 @@ pub fn aggregate_with(
             out
         }
         Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
-            // The rest of the message is about something else.
+            // The rest of the message is not about omissions.
             let notes = message
                 .split_once("; ")
                 .map(|(_, notes)| format!("; {notes}"));
@@ -149,7 +149,7 @@ fn names_nobody(policy: Option<&PlacementPolicy>) -> bool {
     })
 }
 
-/// The current state is still reported, per cluster and in total.
+/// The status while scheduling is not done. It still reports the current state, per cluster and in total.
 fn standing(
     view: &AggregateView<'_>,
     unreachable: &Unreachable<'_>,

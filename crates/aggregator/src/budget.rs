@@ -73,7 +73,7 @@ enum Form {
     Full,
 }
 
-/// The entries that fit, in their order, and the numbers of clusters that have lost something.
+/// The entries that fit, in their order, and how many clusters were omitted or shortened.
 #[derive(Default)]
 pub struct Fitted {
     pub entries: Vec<Entry>,
@@ -82,13 +82,13 @@ pub struct Fitted {
     pub omitted_available: usize,
 }
 
-/// With the comma that follows it.
+/// The stored size of an entry, including the comma that follows it.
 fn size(entry: &Entry) -> usize {
     1 + stored_size(entry)
 }
 
-/// The bytes that the selected resources may take of `room`: what the minimal entries and the details of some
-/// failures leave, but at most half, and always some.
+/// How many bytes of `room` the selected resources may use: the space left after the minimal entries and the details of
+/// some failures, but between 1/32 and half of `room`.
 pub fn for_resources(entries: &[Ranked], room: usize) -> usize {
     let full: usize = entries.iter().map(|ranked| ranked.full).sum();
     if full <= room / 2 {
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn the_neediest_stay_and_the_order_is_kept() {
+    fn truncation_keeps_failing_clusters_in_order() {
         assert_eq!(stored_size(&"a<b"), 10);
         let one = 1 + stored_size(&ranked(Class::Settled, "a").entry);
         let long = one + "c-with-a-long-name".len() - 1;
@@ -267,7 +267,7 @@ mod tests {
                 2,
             ),
             (one + long + 3, vec!["c-with-a-long-name", "e", ""], 3),
-            // It is too long for the room, but later entries can still fit.
+            // The long entry doesn't fit, but later entries still do.
             (one + 3, vec!["e", ""], 4),
             (3, vec![""], 5),
             (0, vec![], 5),
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn prefixes() {
+    fn prefix_counts_the_items_that_fit() {
         let items = ["a", "bb", "c"];
         for (room, count) in [(0, 0), (3, 0), (4, 1), (8, 1), (9, 2), (13, 3), (99, 3)] {
             assert_eq!(prefix(&items, room), count, "{room}");

@@ -23,7 +23,7 @@ use crate::aggregate::position;
 
 /// The reason of a cluster's condition after `spec.strategy.timeout`.
 const TIMEOUT: &str = BindingReason::Timeout.as_str();
-/// Bytes of a message.
+/// Maximum length of a message, in bytes.
 const MESSAGE_LIMIT: usize = 2048;
 
 /// Which of kstatus's conditions is True.
@@ -31,9 +31,9 @@ const MESSAGE_LIMIT: usize = 2048;
 pub enum State {
     /// The latest version is available on every selected cluster.
     Ready,
-    /// It may become ready by waiting.
+    /// The placement may become ready without any action.
     Reconciling,
-    /// Somebody must act.
+    /// The placement needs a user's action.
     Stalled,
 }
 
@@ -57,14 +57,14 @@ impl State {
 pub struct Readiness {
     /// The result.
     pub state: State,
-    /// The reason of its conditions.
+    /// The reason to set on the conditions.
     pub reason: String,
-    /// Their message.
+    /// The message to set on the conditions.
     pub message: String,
 }
 
 impl Readiness {
-    /// Shortens a long message.
+    /// Creates a result, and shortens the message if it is too long.
     #[must_use]
     pub fn new(state: State, reason: &str, message: &str) -> Self {
         let mut message = message.to_owned();
@@ -114,7 +114,8 @@ impl Readiness {
         }
     }
 
-    /// What the hub has reported for the current generation. With `--status-form=kubefleet`, it reports nothing.
+    /// The readiness that the hub has reported for the current generation. With `--status-form=kubefleet`, there is
+    /// none.
     #[must_use]
     pub fn reported(placement: &Placement) -> Option<Self> {
         let list = placement.status.as_ref()?.conditions.as_deref()?;
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn kstatus_reads_the_state_of_generation_2_and_index_5() {
+    fn kstatus_agrees_with_the_reported_readiness() {
         let failing = "Scheduled=True/A/2 Available=False/B/2";
         for (conditions, timed_out_on, expected, reason) in [
             ("", None, InProgress, "SchedulePending"),

@@ -12,13 +12,9 @@ use crate::words;
 
 /// A condition of the placement, still without generation and time.
 pub struct Verdict {
-    /// Which condition.
     pub stage: Stage,
-    /// Status.
     pub status: Status,
-    /// Reason.
     pub reason: Reason,
-    /// Message.
     pub message: String,
 }
 
@@ -245,7 +241,7 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
     )
 }
 
-/// Who controls the rollout, or could.
+/// A text that says which update run controls the rollout, or how to start one.
 fn mover(view: &AggregateView<'_>) -> String {
     let kind = match view.scope {
         Scope::Cluster => "ClusterStagedUpdateRun",

@@ -42,7 +42,7 @@ pub struct Summary {
     /// The clusters that have the latest version and don't have it available yet.
     updating: Option<Group>,
     unreachable: Option<Group>,
-    /// An unreachable cluster takes room that other clusters need.
+    /// An unreachable cluster uses up part of the rollout's budget, which other clusters need.
     takes_room: bool,
     has_timed_out: bool,
 }
@@ -51,17 +51,17 @@ pub struct Summary {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
-    /// All of them.
+    /// All selected clusters.
     pub total: usize,
-    /// The latest version is available, or its differences are reported.
+    /// Clusters on which the latest version is available, or its differences are reported.
     pub updated: usize,
-    /// They report a problem.
+    /// Clusters that report a problem.
     pub failing: usize,
-    /// Their version is not available yet.
+    /// Clusters whose version is not available yet.
     pub updating: usize,
-    /// The rollout has not reached them.
+    /// Clusters that the rollout has not reached.
     pub waiting: usize,
-    /// They don't answer, whatever they reported last.
+    /// Clusters that don't answer, regardless of their last report.
     pub unreachable: usize,
 }
 
@@ -72,7 +72,7 @@ struct Group {
     /// The first names, in natural order.
     names: Vec<String>,
     size: usize,
-    /// What the first cluster reports.
+    /// The problem as the first cluster reports it.
     text: String,
     /// Other clusters report other details.
     varies: bool,
@@ -103,7 +103,7 @@ pub fn summarize<'a>(
                 failing.push((cause, name, text));
             }
             Progress::Unreachable { since, is_awaited } => {
-                // In a rolling update, it counts as unavailable whatever version it has.
+                // In a rolling update, an unreachable cluster counts as unavailable, regardless of its version.
                 takes_room |= is_awaited || strategy == RolloutStrategyType::RollingUpdate;
                 unreachable.push((name, since));
             }
@@ -180,7 +180,7 @@ impl Group {
         }
     }
 
-    /// "on member-2: TEXT", with at most so many bytes of the text.
+    /// "on member-2: TEXT", with the text shortened to `bytes`.
     fn explain(&self, bytes: usize) -> String {
         let mut text = self.text.trim_end_matches('.').to_owned();
         text::fit_middle(&mut text, bytes);
@@ -233,7 +233,7 @@ impl Summary {
         Self::sentence(&self.blockers().collect::<Vec<_>>())
     }
 
-    /// As [`Self::blocked`], for somebody who waits for each of the clusters, so also for those that are unreachable.
+    /// Like [`Self::blocked`], for a caller that waits for every cluster, including unreachable ones.
     #[must_use]
     pub fn blocked_by_any(&self) -> Option<String> {
         Self::sentence(
@@ -264,7 +264,7 @@ impl Summary {
         self.failing.iter().chain(unreachable)
     }
 
-    /// An unreachable cluster blocks the rollout only if others wait, and none is moving.
+    /// An unreachable cluster blocks the rollout only if other clusters wait, and none is being updated.
     const fn silence_blocks(&self) -> bool {
         self.takes_room && self.counts.waiting > 0 && self.counts.updating == 0
     }

@@ -185,9 +185,9 @@ pub fn bindings_by_cluster<'a>(
 pub struct SnapshotView<'a> {
     /// Name of the master.
     pub name: &'a str,
-    /// Index.
+    /// The resource index.
     pub index: &'a str,
-    /// Its content.
+    /// The resources in the snapshot.
     pub resources: &'a [ResourceIdentifier],
 }
 

@@ -86,12 +86,12 @@ pub enum Gap {
     NotRolledOut,
     /// The binding has not reported on its current spec.
     Unreported,
-    /// The same, and the cluster does not answer.
+    /// The binding has not reported on its current spec, and the cluster does not answer.
     Unreachable,
 }
 
 impl Gap {
-    /// The message.
+    /// The message of the condition for `stage`.
     pub fn message(self, stage: Stage) -> String {
         match self {
             Self::Unbound => "The cluster has no binding for the current policy yet".to_owned(),

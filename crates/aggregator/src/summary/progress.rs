@@ -29,7 +29,7 @@ use crate::view::Mode;
 pub enum Progress {
     /// The latest version is available, or its differences are reported.
     Updated,
-    /// The latest version is on its way. The text says what is missing, if that is known.
+    /// The cluster is being updated to the latest version. The text says what is missing, if that is known.
     Updating(String),
     /// The rollout has not reached the cluster.
     Waiting,
@@ -37,7 +37,7 @@ pub enum Progress {
     Failing {
         /// The kind of problem.
         cause: Cause,
-        /// The problem, for people.
+        /// A human-readable description of the problem.
         text: String,
         /// The latest version has timed out.
         is_final: bool,
@@ -46,7 +46,7 @@ pub enum Progress {
     Unreachable {
         /// When the hub noticed it.
         since: Timestamp,
-        /// It was given the latest version, and has not reported that it runs it.
+        /// The cluster was assigned the latest version, and has not reported that it runs it.
         is_awaited: bool,
     },
 }

@@ -1,5 +1,5 @@
-//! The entry of one cluster and its helper functions, with KubeFleet's cases and the latest snapshot at index 1.
-//! Comments explain where Windlass differs.
+//! Tests the status entry of one cluster, with KubeFleet's cases and the latest snapshot at index 1. Comments explain
+//! where Windlass differs.
 
 use windlass_aggregator::{bindings_by_cluster, unfilled_slots};
 
@@ -25,17 +25,17 @@ fn check(row: &str, world: World, binding: &str, expected: &str) {
 }
 
 #[test]
-fn rolling_update() {
+fn entry_copies_conditions_up_to_the_first_that_is_not_true() {
     let none = "idx= | Sch=T RS=U/RolloutStartedUnknown";
     let rows = [
         ("P1", "", none),
-        // Unlike in KubeFleet, the index is its own, and reason and message are the binding's.
+        // Unlike in KubeFleet, the entry has the cluster's own index, and the binding's reason and message.
         (
             "P2",
             "snap=0 RS=F",
             "idx=0 | Sch=T RS=F/RolloutNotStartedYet",
         ),
-        // Unlike in KubeFleet, it shows its own index, and the state of that version.
+        // Unlike in KubeFleet, the entry shows the cluster's own index, and the state of that version.
         (
             "P3",
             "snap=0 RS=T",
@@ -87,9 +87,8 @@ fn rolling_update() {
     }
 }
 
-/// Cases that the table does not cover.
 #[test]
-fn without_a_snapshot_or_by_digest() {
+fn entry_ignores_reports_without_a_snapshot_or_with_an_old_digest() {
     let none = "idx= | Sch=T RS=U/RolloutStartedUnknown";
     let rows = [
         ("names no snapshot", "snap=", none),
@@ -125,9 +124,9 @@ fn without_a_snapshot_or_by_digest() {
     }
 }
 
-/// The cluster's entry reports the timeout. The placement has KubeFleet's reason for a failure there.
+/// The cluster's entry has the reason Timeout. The placement has KubeFleet's reason for a failure of that stage.
 #[test]
-fn what_took_too_long() {
+fn timeout_is_reported_in_the_clusters_entry() {
     for (mode, binding, of_cluster, of_placement) in [
         ("", "WS=late", "WS=F/Timeout", "WS=F/WorkNotSynchronizedYet"),
         (
@@ -166,7 +165,7 @@ fn what_took_too_long() {
 }
 
 #[test]
-fn report_diff() {
+fn report_diff_entry_shows_diff_reported_instead_of_applied() {
     let rows = [
         (
             "P12",
@@ -196,7 +195,7 @@ fn report_diff() {
 }
 
 #[test]
-fn external() {
+fn external_entry_shows_the_clusters_own_index() {
     let rows = [
         (
             "P15",
@@ -225,7 +224,7 @@ fn external() {
 }
 
 #[test]
-fn helper_bindings_by_cluster() {
+fn bindings_by_cluster_keeps_one_live_binding_per_cluster() {
     let rows: [(&[&str], &[&str]); 5] = [
         (&["a deleting"], &[]),
         (&["a oldpolicy"], &[]),
@@ -255,7 +254,7 @@ fn helper_bindings_by_cluster() {
 }
 
 #[test]
-fn helper_failed_count() {
+fn unfilled_slots_are_capped_by_the_number_of_rejected_clusters() {
     let n = |number| World::rolling("0").pick_n(number).policy;
     let fixed = |names| World::rolling("0").pick_fixed(names).policy;
     let rows = [
@@ -269,7 +268,7 @@ fn helper_failed_count() {
         ),
         ("N=3 sel 2", n(Some(3)), 2, 4, 1),
         ("N=sel", n(Some(3)), 3, 4, 0),
-        // Unlike in KubeFleet, this is no error: there is just no slot to fill.
+        // Unlike in KubeFleet, more selected clusters than requested is not an error.
         ("sel>N", n(Some(3)), 4, 4, 0),
         ("PickFixed 3 sel 2", fixed("a b c"), 2, 1, 1),
         ("PickFixed exact", fixed("a b c"), 3, 1, 0),
@@ -286,9 +285,9 @@ fn helper_failed_count() {
     }
 }
 
-/// A slot has no name, but still keeps its time.
+/// This includes unfilled slots, although they have no name.
 #[test]
-fn transition_times_are_found_again() {
+fn transition_times_are_kept_while_the_status_is_unchanged() {
     let world = World::rolling("0")
         .pick_n(Some(4))
         .scheduled("False", 1)
@@ -308,7 +307,7 @@ fn transition_times_are_found_again() {
     let again = world.clone().previous(&first).run(2_000);
     assert_eq!(again, first);
 
-    // Another reason, the same status: the time stays. A further slot is new.
+    // The time stays if only the reason changes. The additional slot gets the current time.
     let mut moved = world.clone().previous(&first).refused("x");
     moved.bindings[0] = parse("a snap=0 RS=T OV=T");
     let moved = moved.run(3_000);

@@ -1,8 +1,8 @@
 //! Tests the status of placements.
 
+mod basics;
 mod clusters;
 mod common;
 mod matrix;
 mod properties;
-mod seed;
 mod sizes;

@@ -1,4 +1,4 @@
-//! Placement statuses, by KubeFleet's cases, row by row. Comments say where Windlass differs, and
+//! Tests placement statuses with KubeFleet's cases. Comments say where Windlass differs, and
 //! docs/design.md#placement-conditions says why.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -8,11 +8,11 @@ use crate::common::{self, World, at, check};
 const FULFILLED: &str = "RS=T OV=T WS=T AP=T AV=T";
 
 #[test]
-fn rows_1_to_4_scheduling_is_pending() {
+fn scheduling_is_pending_without_a_current_decision() {
     let pending = "idx=0 res=r0 | Sch=U/SchedulePending";
-    let mut row_1 = World::rolling("0").chosen("member-1");
-    row_1.policy_snapshot.status = None;
-    check("1", &row_1, pending, &[]);
+    let mut no_status = World::rolling("0").chosen("member-1");
+    no_status.policy_snapshot.status = None;
+    check("1", &no_status, pending, &[]);
 
     check(
         "2",
@@ -21,29 +21,29 @@ fn rows_1_to_4_scheduling_is_pending() {
         &[],
     );
 
-    let mut row_3 = World::rolling("0").chosen("member-1");
-    if let Some(status) = &mut row_3.policy_snapshot.status {
+    let mut old_placement = World::rolling("0").chosen("member-1");
+    if let Some(status) = &mut old_placement.policy_snapshot.status {
         status.observed_crp_generation -= 1;
     }
-    check("3", &row_3, pending, &[]);
+    check("3", &old_placement, pending, &[]);
 
-    let mut row_4 = World::rolling("0");
-    row_4.policy_snapshot.metadata.generation = Some(2);
-    check("4", &row_4, pending, &[]);
+    let mut old_snapshot = World::rolling("0");
+    old_snapshot.policy_snapshot.metadata.generation = Some(2);
+    check("4", &old_snapshot, pending, &[]);
 }
 
 #[test]
-fn rows_5_to_10_selection_without_bindings() {
+fn rollout_is_unknown_until_selected_clusters_have_bindings() {
     let member = |n: u8| format!("member-{n} idx= | Sch=T RS=U/RolloutStartedUnknown");
     let slot = "- idx= | Sch=F/ScheduleFailed";
     let no_cluster = "idx=0 res=r0 | Sch=T";
 
-    let row_5 = World::rolling("0")
+    let three_chosen = World::rolling("0")
         .pick_n(Some(3))
         .chosen("member-2 member-1 member-3");
     check(
         "5",
-        &row_5,
+        &three_chosen,
         "idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown",
         &[&member(1), &member(2), &member(3)],
     );
@@ -51,10 +51,10 @@ fn rows_5_to_10_selection_without_bindings() {
     // Unlike in KubeFleet, there is no index: under External, it comes from the clusters alone.
     check("7", &World::external("0"), "idx= res=r0 | Sch=T", &[]);
 
-    let row_8 = World::rolling("0").pick_n(Some(3)).scheduled("False", 1);
+    let unfulfilled = World::rolling("0").pick_n(Some(3)).scheduled("False", 1);
     check(
         "8",
-        &row_8
+        &unfulfilled
             .clone()
             .chosen("member-1")
             .refused("member-2 member-3"),
@@ -64,29 +64,29 @@ fn rows_5_to_10_selection_without_bindings() {
     check("9", &World::rolling("0").pick_n(Some(0)), no_cluster, &[]);
     check(
         "10",
-        &row_8.refused("member-2 member-3"),
+        &unfulfilled.refused("member-2 member-3"),
         "idx=0 res=r0 | Sch=F/SchedulingPolicyUnfulfilled",
         &[slot, slot],
     );
 }
 
 #[test]
-fn rows_11_and_12_complete() {
-    let row_11 = World::rolling("0").bound(&format!("member-1 snap=0 {FULFILLED} cro ro"));
+fn placement_is_complete_when_all_clusters_are_available() {
+    let one_cluster = World::rolling("0").bound(&format!("member-1 snap=0 {FULFILLED} cro ro"));
     let result = check(
         "11",
-        &row_11,
+        &one_cluster,
         "idx=0 res=r0 | Sch=T RS=T OV=T/OverriddenSucceeded WS=T AP=T AV=T",
         &["member-1 idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T | cro ro"],
     );
     assert!(result.completed);
 
-    let row_12 = World::rolling("0")
+    let two_clusters = World::rolling("0")
         .bound(&format!("member-1 snap=0 {FULFILLED}"))
         .bound(&format!("member-2 snap=0 {FULFILLED}"));
     let result = check(
         "12",
-        &row_12,
+        &two_clusters,
         "idx=0 res=r0 | Sch=T RS=T OV=T/NoOverrideSpecified WS=T AP=T AV=T",
         &[
             "member-1 idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
@@ -97,7 +97,7 @@ fn rows_11_and_12_complete() {
 }
 
 #[test]
-fn row_13_seven_clusters() {
+fn cluster_on_an_old_snapshot_makes_rollout_started_false() {
     let six = World::rolling("1")
         .bound(&format!("a snap=1 {FULFILLED} deleting"))
         .bound("b snap=1 RS=T OV=T@0 WS=T AP=T AV=T")
@@ -113,7 +113,7 @@ fn row_13_seven_clusters() {
         "c idx=1 | Sch=T RS=T OV=T WS=U/WorkSynchronizedUnknown".to_owned(),
         none("d"),
         "e idx=1 | Sch=T RS=T OV=T WS=T AP=U/ApplyPending".to_owned(),
-        // Unlike in KubeFleet, it shows its own index, and the state of that version.
+        // Unlike in KubeFleet, the entry shows the cluster's own index, and the state of that version.
         "f idx=0 | Sch=T RS=T OV=U/OverriddenPending".to_owned(),
         none("g"),
     ];
@@ -138,12 +138,12 @@ fn row_13_seven_clusters() {
 }
 
 #[test]
-fn rows_14_to_16_false() {
+fn false_cluster_condition_makes_the_placement_condition_false() {
     check(
         "14",
         &World::rolling("1").bound("member-1 snap=0 RS=F"),
         "idx=1 res=r1 | Sch=T RS=F/RolloutNotStartedYet",
-        // Unlike in KubeFleet, it shows its own index.
+        // Unlike in KubeFleet, the entry shows the cluster's own index.
         &["member-1 idx=0 | Sch=T RS=F/RolloutNotStartedYet"],
     );
     check(
@@ -178,7 +178,7 @@ fn rows_14_to_16_false() {
 }
 
 #[test]
-fn row_17_an_old_status_is_wiped() {
+fn status_of_an_older_snapshot_is_replaced() {
     let old = World::rolling("-1")
         .bound(&format!("member-1 snap=-1 {FULFILLED} cro ro"))
         .run(900);
@@ -192,7 +192,7 @@ fn row_17_an_old_status_is_wiped() {
 }
 
 #[test]
-fn rows_18_to_20_slots() {
+fn unfilled_slots_get_entries_without_a_name() {
     let member = "member-1 idx= | Sch=T RS=U/RolloutStartedUnknown";
     let slot = "- idx= | Sch=F/ScheduleFailed";
     let expected = "idx=0 res=r0 | Sch=F/SchedulingPolicyUnfulfilled RS=U/RolloutStartedUnknown";
@@ -206,17 +206,17 @@ fn rows_18_to_20_slots() {
         expected,
         &[member, slot],
     );
-    let row_19 = base.pick_n(Some(3));
-    check("19", &row_19, expected, &[member, slot]);
+    let pick_three = base.pick_n(Some(3));
+    check("19", &pick_three, expected, &[member, slot]);
     let old = World::rolling("-1")
         .bound(&format!("member-1 snap=-1 {FULFILLED} cro"))
         .bound("member-2 snap=-1 RS=T OV=T WS=T AP=F failed")
         .run(900);
-    check("20", &row_19.previous(&old), expected, &[member, slot]);
+    check("20", &pick_three.previous(&old), expected, &[member, slot]);
 }
 
 #[test]
-fn rows_21_to_26_report_diff() {
+fn report_diff_replaces_applied_and_available_with_diff_reported() {
     let base = || World::rolling("0").report_diff();
     let start = "idx=0 res=r0 | Sch=T RS=T OV=T/NoOverrideSpecified";
     check(
@@ -252,12 +252,12 @@ fn rows_21_to_26_report_diff() {
     let applied = World::rolling("0")
         .bound(&format!("a snap=0 {FULFILLED}"))
         .run(800);
-    let row_25 = base()
+    let after_apply = base()
         .bound("a snap=0 RS=T OV=T WS=T DR=T diffed")
         .previous(&applied);
     let reported = check(
         "25",
-        &row_25,
+        &after_apply,
         &format!("{start} WS=T DR=T"),
         &["a idx=0 | Sch=T RS=T OV=T WS=T DR=T | diffed=a,b"],
     );
@@ -271,8 +271,8 @@ fn rows_21_to_26_report_diff() {
     );
 }
 
-/// The status under External while clusters differ. Unlike in KubeFleet, later types exist with status Unknown,
-/// unless the hub is configured to omit them.
+/// Checks the status under External while clusters have different indexes, and returns the message of RolloutStarted.
+/// Unlike in KubeFleet, later conditions exist with status Unknown, unless the hub is configured to omit them.
 #[track_caller]
 fn check_unset(row: &str, world: &World, entries: &[&str]) -> String {
     let omitted = "idx= res= | Sch=T RS=U/RolloutControlledByExternalController";
@@ -286,14 +286,14 @@ fn check_unset(row: &str, world: &World, entries: &[&str]) -> String {
 }
 
 #[test]
-fn rows_27_to_29_external_disagreement() {
+fn external_conditions_are_unknown_while_indexes_differ() {
     let old = World::external("0")
         .bound(&format!("a snap=0 {FULFILLED}"))
         .run(900);
-    let row_27 = World::external("0").bound("a snap=").previous(&old);
+    let none_bound = World::external("0").bound("a snap=").previous(&old);
     let message = check_unset(
         "27",
-        &row_27,
+        &none_bound,
         &["a idx= | Sch=T RS=U/RolloutStartedUnknown"],
     );
     assert!(
@@ -302,10 +302,10 @@ fn rows_27_to_29_external_disagreement() {
     );
 
     let rolled = format!("a snap=0 {FULFILLED}");
-    let row_28 = World::external("0").bound(&rolled).bound("b snap=");
+    let one_bound = World::external("0").bound(&rolled).bound("b snap=");
     let message = check_unset(
         "28",
-        &row_28,
+        &one_bound,
         &[
             "a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
             "b idx= | Sch=T RS=U/RolloutStartedUnknown",
@@ -316,13 +316,13 @@ fn rows_27_to_29_external_disagreement() {
         "{message}"
     );
 
-    let row_29 = World::external("1")
+    let two_indexes = World::external("1")
         .bound(&format!("a snap=1 {FULFILLED}"))
         .bound(&format!("b snap=0 {FULFILLED}"))
         .bound(&format!("c snap=0 {FULFILLED}"));
     let message = check_unset(
         "29",
-        &row_29,
+        &two_indexes,
         &[
             "a idx=1 | Sch=T RS=T OV=T WS=T AP=T AV=T",
             "b idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
@@ -336,7 +336,7 @@ fn rows_27_to_29_external_disagreement() {
 }
 
 #[test]
-fn external_disagreement_in_report_diff() {
+fn external_diff_reported_is_unknown_while_indexes_differ() {
     check(
         "29, ReportDiff",
         &World::external("1")
@@ -353,7 +353,7 @@ fn external_disagreement_in_report_diff() {
 }
 
 #[test]
-fn rows_30_and_31_external_agreement() {
+fn external_status_uses_the_index_that_all_clusters_share() {
     for (row, index) in [("30", "1"), ("31", "0")] {
         let world = World::external("1")
             .bound(&format!("a snap={index} {FULFILLED}"))
@@ -372,7 +372,7 @@ fn rows_30_and_31_external_agreement() {
 
 /// All clusters have the same index, and one of them has a condition that is Unknown.
 #[test]
-fn external_agreement_with_an_unknown() {
+fn external_unknown_cluster_takes_precedence_over_a_failed_one() {
     let failing = "a snap=0 RS=T OV=T WS=T AP=F failed";
     let failed = "a idx=0 | Sch=T RS=T OV=T WS=T AP=F/NotAllWorkHaveBeenApplied | failed=a,b";
     check(
@@ -406,9 +406,9 @@ fn external_agreement_with_an_unknown() {
     );
 }
 
-/// A user error changes only Scheduled. A pending pass keeps conditions, but not entries.
+/// Invalid selectors change only Scheduled. Pending scheduling keeps the conditions, but drops the entries.
 #[test]
-fn leftovers_tell_their_age() {
+fn leftover_conditions_keep_their_observed_generation() {
     let mut done = World::rolling("0")
         .bound(&format!("a snap=0 {FULFILLED}"))
         .run(900);
@@ -419,14 +419,14 @@ fn leftovers_tell_their_age() {
     let mut invalid = World::rolling("1").previous(&done);
     invalid.invalid = Some("selector 1 names no kind".to_owned());
     let result = check(
-        "2.7",
+        "invalid selectors",
         &invalid,
         &format!("idx=0 res=r0 | Sch=F/InvalidResourceSelectors {old}"),
         &["a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T"],
     );
     assert!(!result.completed);
     check(
-        "2.2 step 4",
+        "pending",
         &World::rolling("1").scheduled("True", 0).previous(&done),
         &format!("idx=1 res=r1 | Sch=U/SchedulePending {old}"),
         &[],
@@ -441,10 +441,10 @@ fn leftovers_tell_their_age() {
     );
 }
 
-/// While nothing can be selected, the reports of clusters are still shown, with the generation for which they were
-/// decided. Only Scheduled reports the problem, with the current generation. Slots without a cluster stay.
+/// The clusters' reports are shown with the generation for which the clusters were selected. Only Scheduled reports the
+/// problem, with the current generation. Unfilled slots stay.
 #[test]
-fn what_is_in_force_is_told_while_nothing_can_be_decided() {
+fn cluster_states_are_still_reported_while_selection_fails() {
     let healthy = format!("a snap=0 {FULFILLED}");
     let before = World::rolling("0")
         .pick_n(Some(2))
@@ -489,9 +489,8 @@ fn what_is_in_force_is_told_while_nothing_can_be_decided() {
     }
 }
 
-/// Conditions of types that others own outlive every pass.
 #[test]
-fn conditions_of_others_stay() {
+fn conditions_of_other_types_are_kept() {
     let mut done = World::rolling("0").run(900);
     done.status.conditions.get_or_insert_default().insert(
         0,
@@ -512,9 +511,8 @@ fn conditions_of_others_stay() {
     );
 }
 
-/// A cluster with outdated overrides waits, like one with an older snapshot.
 #[test]
-fn held_back_on_the_latest_snapshot() {
+fn cluster_with_outdated_overrides_counts_as_not_started() {
     let world = World::rolling("0").bound(&format!("a snap=0 {FULFILLED} held"));
     let result = check(
         "held",
@@ -535,9 +533,8 @@ fn held_back_on_the_latest_snapshot() {
     assert!(windlass_aggregator::is_change_pending(&entries[0]));
 }
 
-/// Without a snapshot, nothing is known about the latest one.
 #[test]
-fn no_latest_snapshot() {
+fn rollout_is_unknown_without_a_latest_snapshot() {
     let mut world = World::rolling("0").bound("a snap=0 RS=T");
     world.latest = None;
     check(
@@ -548,9 +545,8 @@ fn no_latest_snapshot() {
     );
 }
 
-/// A message counts all clusters, and names the first three.
 #[test]
-fn messages_name_clusters() {
+fn message_counts_all_clusters_and_names_the_first_three() {
     let mut world = World::rolling("1");
     for name in ["e", "d", "c", "b", "a"] {
         world = world.bound(&format!("{name} snap=0 {FULFILLED}"));

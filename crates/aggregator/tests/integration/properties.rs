@@ -9,7 +9,7 @@ use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
 
 use crate::common::{self, World, at, failed};
 
-/// The words for one cluster's binding after its name; none if there is no binding.
+/// Generates a binding in the notation of `common`, without the cluster's name; `None` means no binding.
 fn cluster() -> impl Strategy<Value = Option<String>> {
     let status = prop_oneof![6 => Just("T"), 1 => Just("F"), 1 => Just("U"), 1 => Just("T@0")];
     let word = prop_oneof![
@@ -77,7 +77,7 @@ fn depth(status: &PlacementStatus) -> usize {
         .count()
 }
 
-/// All conditions by their position. Slots are distinguished by their number.
+/// All conditions, by entry and type. Unfilled slots are numbered.
 fn all_conditions(status: &PlacementStatus) -> BTreeMap<(String, String), &Condition> {
     let mut map = BTreeMap::new();
     for condition in status.conditions.iter().flatten() {
@@ -123,7 +123,7 @@ proptest! {
     }
 
     #[test]
-    fn times_move_with_the_status_and_only_then(world in world(), before in world()) {
+    fn transition_time_changes_only_when_the_status_changes(world in world(), before in world()) {
         let old = before.run(1_000);
         let new = world.previous(&old).run(2_000);
         let old = all_conditions(&old.status);
@@ -141,7 +141,7 @@ proptest! {
     }
 
     #[test]
-    fn the_last_condition_is_the_first_that_is_not_true(world in world()) {
+    fn conditions_end_at_the_first_that_is_not_true(world in world()) {
         let status = world.run(1_000).status;
         let unset = status.observed_resource_index.is_none();
         let conditions = status.conditions.unwrap_or_default();
@@ -156,7 +156,7 @@ proptest! {
     }
 
     #[test]
-    fn external_has_an_index_exactly_when_all_clusters_have_that_one(mut world in world()) {
+    fn external_has_an_index_only_if_all_clusters_share_it(mut world in world()) {
         world.strategy = RolloutStrategyType::External;
         let status = world.run(1_000).status;
         let entries = status.placement_statuses.unwrap_or_default();
@@ -173,7 +173,7 @@ proptest! {
     }
 
     #[test]
-    fn a_cluster_that_does_better_never_makes_the_placement_look_worse(
+    fn improving_a_cluster_never_worsens_the_placement_status(
         world in world(),
         which in 0..6_usize,
     ) {
@@ -200,7 +200,7 @@ proptest! {
     }
 
     #[test]
-    fn all_clusters_done_is_the_placement_done(mut world in world()) {
+    fn placement_completes_when_every_selected_cluster_completes(mut world in world()) {
         for bound in &mut world.bindings {
             let name = bound.binding.spec.target_cluster.clone();
             *bound = common::parse(&format!("{name} snap=1 RS=T OV=T WS=T AP=T AV=T DR=T"));
@@ -211,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn the_budget_is_kept_and_what_is_left_out_is_counted(
+    fn status_fits_the_budget_and_counts_omitted_clusters(
         world in world(),
         total in 0..6_000_usize,
         rest in 0..1_000_usize,
@@ -240,9 +240,9 @@ proptest! {
     }
 }
 
-/// A thousand clusters with long lists: the three failing ones are listed, and the object fits.
+/// With a thousand clusters and long lists, the failing clusters keep their details.
 #[test]
-fn a_thousand_clusters_fit() {
+fn status_of_a_thousand_clusters_fits_in_one_mebibyte() {
     let mut world = World::rolling("1");
     for number in 0..1_000 {
         let state = if number % 400 == 399 {
@@ -290,9 +290,8 @@ fn a_thousand_clusters_fit() {
     );
 }
 
-/// Very many selected resources leave room for clusters.
 #[test]
-fn resources_get_half_the_room() {
+fn selected_resources_are_omitted_to_leave_room_for_clusters() {
     let mut world = World::rolling("1").bound("a snap=1 RS=T");
     world.budget = Budget {
         total: 1_200,

@@ -12,7 +12,7 @@ use crate::common::World;
 const AVAILABLE: &str = "snap=1 RS=T OV=T WS=T AP=T AV=T";
 const FAILED: &str = "snap=1 RS=T OV=T WS=T AP=F failed";
 
-/// The last cluster is in the second state.
+/// Aggregates a fleet of `size` clusters. The last cluster is in state `last`, all others are in state `most`.
 fn run(mut world: World, size: usize, name_length: usize, [most, last]: [&str; 2]) -> Aggregate {
     let names = Vec::from_iter((0..size).map(|number| format!("{number:0name_length$}")));
     for (at, name) in names.iter().enumerate() {
@@ -91,7 +91,7 @@ fn healthy_clusters_lose_their_details_first() {
 }
 
 #[test]
-fn a_short_entry_of_a_comparison_has_its_result() {
+fn short_report_diff_entry_keeps_diff_reported() {
     let state = "snap=1 RS=T OV=T WS=T DR=T";
     let result = run(World::rolling("1").report_diff(), 4_000, 12, [state; 2]);
     assert_eq!(types(&entries(&result)[0]), ["DiffReported"]);

@@ -29,7 +29,7 @@ use windlass_status::Digest;
 pub const G: i64 = 25;
 /// Generation of every binding.
 const BINDING_G: i64 = 7;
-/// When bindings changed last.
+/// The last transition time of the bindings' conditions.
 pub const BINDING_TIME: i64 = 500;
 
 const SHORT: [(&str, Stage); 6] = [
@@ -49,7 +49,7 @@ pub fn desired() -> Digest {
     Digest::of_bytes(b"desired")
 }
 
-/// Everything that a view borrows.
+/// Owns the data that an `AggregateView` borrows.
 #[derive(Clone, Debug)]
 pub struct World {
     pub strategy: RolloutStrategyType,
@@ -127,8 +127,8 @@ impl World {
         self
     }
 
-    /// The condition Scheduled of the policy snapshot, for the given generation of the snapshot (whose generation is
-    /// 1).
+    /// Sets the policy snapshot's Scheduled condition, with `observed` as its observed generation. The snapshot's
+    /// generation is 1.
     pub fn scheduled(mut self, status: &str, observed: i64) -> Self {
         self.policy_snapshot.metadata.generation = Some(1);
         let reason = if status == "True" {
@@ -144,7 +144,7 @@ impl World {
         self
     }
 
-    /// PickN with this number, or PickFixed with these names.
+    /// Sets a PickN policy.
     pub fn pick_n(mut self, number: Option<i32>) -> Self {
         self.policy = Some(PlacementPolicy {
             placement_type: Some(PlacementType::PickN),
@@ -175,7 +175,7 @@ impl World {
         self
     }
 
-    /// A selected cluster with a binding.
+    /// Adds a selected cluster with a binding.
     pub fn bound(mut self, text: &str) -> Self {
         let bound = parse(text);
         let cluster = bound.binding.spec.target_cluster.clone();
@@ -382,7 +382,8 @@ fn diffed(name: &str) -> DiffedResourcePlacement {
     }
 }
 
-/// `idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown`: reasons where not True, and always of OV.
+/// Formats a status as `idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown`. Reasons are shown for OV, and for conditions
+/// that are not True.
 pub fn placement(status: &PlacementStatus) -> String {
     let resources = status.selected_resources.iter().flatten();
     let names: Vec<_> = resources.map(|id| id.name.as_str()).collect();
@@ -397,7 +398,7 @@ pub fn placement(status: &PlacementStatus) -> String {
     )
 }
 
-/// `east idx=0 | Sch=T RS=T OV=U/OverriddenPending | failed=a,b`.
+/// Formats an entry as `east idx=0 | Sch=T RS=T OV=U/OverriddenPending | failed=a,b`.
 pub fn entry(entry: &PerClusterPlacementStatus) -> String {
     let mut text = format!(
         "{} idx={} | {}",
@@ -465,7 +466,7 @@ fn conditions(list: &[Condition], of_placement: bool) -> String {
         if status != Status::True || of_placement && name == "OV" {
             word += &format!("/{}", condition.reason);
         }
-        // It is left over from an older generation.
+        // The condition is left over from an older generation.
         if condition.observed_generation != Some(G) {
             word += "(old)";
         }
@@ -474,7 +475,7 @@ fn conditions(list: &[Condition], of_placement: bool) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// One row of a table: the placement, and its entries.
+/// Checks the placement's status and its entries. `row` names the case in failure messages.
 #[track_caller]
 pub fn check(row: &str, world: &World, expected: &str, entries: &[&str]) -> Aggregate {
     let result = world.run(1_000);

@@ -1,5 +1,5 @@
-//! The basic example for the rules of the roll-up: two clusters under RollingUpdate. One has the latest snapshot and
-//! is not available yet; the other has the previous snapshot and waits for its turn.
+//! Tests the basic rules of the roll-up. Most tests use two clusters under RollingUpdate: one has the latest snapshot
+//! and is not available yet; the other has the previous snapshot and waits for its turn.
 
 use crate::common::{World, check};
 
@@ -10,9 +10,9 @@ fn example() -> World {
 }
 
 #[test]
-fn each_cluster_tells_its_own_index() {
+fn each_cluster_reports_its_own_index() {
     let result = check(
-        "seed",
+        "observed form",
         &example(),
         "idx=3 res=r3 | Sch=T RS=F/RolloutNotStartedYet",
         &[
@@ -31,9 +31,9 @@ fn each_cluster_tells_its_own_index() {
 
 /// KubeFleet's form shows the latest index everywhere, and Unknown takes precedence over False.
 #[test]
-fn in_kubefleets_form_a_cluster_that_waits_has_not_started() {
+fn kubefleet_form_shows_a_waiting_cluster_as_not_started() {
     check(
-        "seed",
+        "KubeFleet form",
         &example().in_kubefleets_form(),
         "idx=3 res=r3 | Sch=T RS=F/RolloutNotStartedYet",
         &[
@@ -54,7 +54,7 @@ fn in_kubefleets_form_a_cluster_that_waits_has_not_started() {
 }
 
 #[test]
-fn a_policy_that_has_yet_to_name_a_cluster_waits() {
+fn pick_fixed_without_names_is_pending() {
     let world = World::rolling("0").pick_fixed("");
     let expected = "idx=0 res=r0 | Sch=U/SchedulePending";
     let result = check("nobody is named", &world, expected, &[]);
@@ -84,10 +84,8 @@ fn external_has_no_index_while_clusters_differ() {
     );
 }
 
-/// If any cluster is Unknown, the result is Unknown; otherwise, if any is False, the result is False; if all are
-/// True, it is True.
 #[test]
-fn external_precedence() {
+fn external_ranks_unknown_over_false_over_true() {
     let rows = [
         ("T", "T", "True"),
         ("T", "F", "False"),
