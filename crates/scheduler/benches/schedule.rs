@@ -107,7 +107,7 @@ fn pass(bencher: Bencher<'_, '_>, size: usize, policy: &PlacementPolicy) {
         .bench_local(|| schedule(&view, NOW));
 }
 
-/// A tenth of the fleet over two spread constraints.
+/// Picks a tenth of the fleet, with two spread constraints.
 #[divan::bench(args = SIZES)]
 fn pick_a_tenth_over_region_and_zone(bencher: Bencher<'_, '_>, size: usize) {
     let spread = json!([{"topologyKey": "region"},

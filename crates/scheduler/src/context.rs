@@ -16,7 +16,7 @@ use crate::view::{ClusterView, ExistingBinding, Namespaces, SchedulingView};
 /// The prepared view.
 pub(crate) struct Context<'a> {
     pub(crate) policy: Option<&'a PlacementPolicy>,
-    /// By name.
+    /// Sorted by name.
     pub(crate) clusters: Vec<&'a ClusterView<'a>>,
     /// The binding that selects each cluster: it is live, Scheduled or Bound, and its cluster is in the fleet.
     selected: BTreeMap<&'a str, &'a ExistingBinding<'a>>,
@@ -28,11 +28,11 @@ pub(crate) struct Context<'a> {
 
 /// The result of the filters for a cluster.
 pub(crate) enum Fit {
-    /// It can get the placement, at least until this moment if it does not report again.
+    /// The cluster can get the placement. Without a new heartbeat, that lasts until this time.
     Fits(Timestamp),
-    /// It can't, but only because of a temporary problem.
+    /// Only a temporary problem keeps the cluster from getting the placement.
     Paused(String),
-    /// It can't.
+    /// The cluster can't get the placement.
     Unfit(String),
 }
 

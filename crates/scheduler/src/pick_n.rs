@@ -186,7 +186,7 @@ fn leftovers(
                 )),
                 (None, Ok(score)) => {
                     runners_up.push((score, candidate.rank.affinity, candidate.rank.name));
-                    // It is still eligible at exactly that moment.
+                    // At exactly that time, the cluster is still eligible.
                     let end = after(candidate.until, SignedDuration::from_secs(1));
                     wake_at = Some(wake_at.map_or(end, |known| known.min(end)));
                 }

@@ -7,7 +7,7 @@ use windlass_api::collections::StableSort;
 
 use crate::spread::{Signature, Spread};
 
-/// A candidate.
+/// A cluster that may be selected.
 pub(crate) struct Candidate<'a> {
     pub(crate) rank: Rank<'a>,
     /// Until when it stays eligible if it does not report again.
@@ -42,7 +42,7 @@ struct Group<'a> {
 enum Cell {
     /// The cluster does not have the label.
     Lacking,
-    /// A constraint of few domains: the domain itself.
+    /// For a constraint with few domains: the domain itself.
     Domain(usize),
     /// For a constraint with many domains: the number of clusters in the domain. Domains with the same number are
     /// equivalent.
@@ -53,7 +53,7 @@ enum Cell {
 /// clusters, even if a label has a different value on each cluster.
 type Key = Vec<Cell>;
 
-/// See the module.
+/// Groups the candidates into buckets with equal spread scores, so that a pick checks only the best of each bucket.
 pub(crate) struct Pool<'a> {
     groups: Vec<Group<'a>>,
     buckets: BTreeMap<Key, BTreeSet<(Rank<'a>, usize)>>,

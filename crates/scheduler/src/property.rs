@@ -76,7 +76,7 @@ pub(crate) struct Test<'a> {
     property: Property<'a>,
     comparison: Comparison,
     value: Quantity,
-    /// In the order of the policy.
+    /// The operator as written in the policy.
     operator: &'a str,
     text: &'a str,
 }
@@ -133,7 +133,7 @@ impl<'a> Test<'a> {
         }
     }
 
-    /// Whether some value passes both.
+    /// Whether some value passes both tests.
     fn agrees(&self, other: &Self) -> bool {
         use Comparison::{Eq, Ge, Gt, Le, Lt, Ne};
         match (self.comparison, other.comparison) {
@@ -147,7 +147,7 @@ impl<'a> Test<'a> {
         }
     }
 
-    /// The only value that passes both, if one alone does.
+    /// The value that passes both tests, if there is exactly one.
     fn pins(&self, other: &Self) -> Option<Quantity> {
         let ends = (self.comparison, other.comparison);
         let meet = matches!(
@@ -158,7 +158,7 @@ impl<'a> Test<'a> {
     }
 }
 
-/// Why no value can pass all tests, if none can: of the first property of which that is so, the first tests.
+/// Explains why no value can pass all tests, if they contradict each other. It names only the first contradiction.
 pub(crate) fn contradiction(tests: &[Test<'_>]) -> Option<String> {
     tests.iter().enumerate().find_map(|(index, one)| {
         let of_it = || tests.iter().filter(|test| test.name == one.name);

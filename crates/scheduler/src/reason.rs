@@ -66,7 +66,7 @@ pub fn with_short_reason(decision: &ClusterDecision) -> ClusterDecision {
     }
 }
 
-/// It is eligible, but others have a higher score.
+/// The cluster is eligible, but others have a higher score.
 pub(crate) fn outscored(cluster: &str, affinity: i32, spread: i32) -> ClusterDecision {
     ClusterDecision {
         cluster_name: cluster.to_owned(),
@@ -87,12 +87,12 @@ fn unselected(cluster: &str, reason: String) -> ClusterDecision {
     }
 }
 
-/// A filter rejects it.
+/// A filter rejects the cluster.
 pub(crate) fn filtered(cluster: &str, why: &str) -> ClusterDecision {
     unselected(cluster, format!("{UNSCHEDULABLE}, {why}"))
 }
 
-/// PickFixed names it, but it can't get resources now.
+/// PickFixed names the cluster, but it can't get resources now.
 pub(crate) fn not_eligible(cluster: &str, why: Ineligible) -> ClusterDecision {
     unselected(
         cluster,
@@ -100,7 +100,7 @@ pub(crate) fn not_eligible(cluster: &str, why: Ineligible) -> ClusterDecision {
     )
 }
 
-/// PickFixed names it, but it is not in the fleet.
+/// PickFixed names the cluster, but it is not in the fleet.
 pub(crate) fn not_found(cluster: &str) -> ClusterDecision {
     unselected(
         cluster,
@@ -134,7 +134,7 @@ pub(crate) fn topology(constraint: &TopologySpreadConstraint) -> String {
     )
 }
 
-/// KubeFleet's text to the letter, so that a hub that takes over from it does not rewrite its snapshots.
+/// Exactly KubeFleet's text, so that a hub that takes over from KubeFleet does not rewrite its snapshots.
 pub(crate) fn fulfilled(found: usize) -> String {
     format!(
         "found all cluster needed as specified by the scheduling policy, found {found} cluster(s)"

@@ -68,7 +68,7 @@ pub struct Membership {
     pub joined: bool,
     /// The agent's Healthy condition; `None` when there is none.
     pub health: Option<Health>,
-    /// When the member last sent a sign of life.
+    /// The time of the member's last heartbeat.
     pub last_heartbeat: Option<Timestamp>,
 }
 

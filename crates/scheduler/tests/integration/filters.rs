@@ -20,7 +20,7 @@ fn test(name: &str, operator: &str, values: &Value) -> Value {
 }
 
 #[test]
-fn terms_are_ored_and_their_parts_anded() {
+fn cluster_must_match_all_parts_of_at_least_one_term() {
     let fleet = [
         cluster("a").label("env", "prod").property("n", "10"),
         cluster("b").label("env", "prod").property("n", "2"),
@@ -48,7 +48,7 @@ fn terms_are_ored_and_their_parts_anded() {
 }
 
 #[test]
-fn no_terms_match_everything() {
+fn empty_term_list_matches_every_cluster() {
     let policy = policy(json!({"affinity": {"clusterAffinity": {
         "requiredDuringSchedulingIgnoredDuringExecution": {"clusterSelectorTerms": []}}}}));
     assert_eq!(names(&run(&policy, &[cluster("a")], &[]).selected), ["a"]);
@@ -88,7 +88,7 @@ fn properties_compare_as_quantities() {
 }
 
 #[test]
-fn trouble_matches_nothing_and_is_named() {
+fn invalid_term_does_not_match_and_is_named_in_the_reason() {
     let fleet = [
         cluster("bad").property("n", "v1.30"),
         cluster("good").property("n", "5"),
@@ -146,9 +146,9 @@ fn trouble_matches_nothing_and_is_named() {
 /// Property, operator and value of each test.
 type Tests = &'static [(&'static str, &'static str, &'static str)];
 
-/// Tests of property n (and m), each with one value, and the message if they contradict each other.
+/// Each row has tests of the properties n and m, and the expected message if they contradict each other.
 #[test]
-fn tests_that_contradict_each_other_are_named() {
+fn contradictory_property_selectors_are_reported() {
     let rows: [(Tests, Option<&str>); 13] = [
         (&[("n", "Eq", "5"), ("n", "Eq", "6")], Some("Eq 5 and Eq 6")),
         (&[("n", "Eq", "5"), ("n", "Eq", "5000m")], None),
@@ -222,7 +222,7 @@ fn tests_that_contradict_each_other_are_named() {
 }
 
 #[test]
-fn tolerations() {
+fn tainted_cluster_needs_a_toleration_for_every_taint() {
     let tainted = [cluster("a").taint("team", "x")];
     let rows = [
         (json!([]), false),
@@ -254,7 +254,7 @@ fn tolerations() {
 }
 
 #[test]
-fn eligibility() {
+fn only_joined_healthy_clusters_with_a_recent_heartbeat_are_eligible() {
     let good = cluster("a").membership;
     let health = |healthy, seconds| {
         Some(Health {
@@ -340,7 +340,7 @@ fn eligibility() {
 }
 
 #[test]
-fn a_runner_up_wakes_when_its_tolerance_has_ended() {
+fn schedule_wakes_up_when_an_unselected_cluster_becomes_ineligible() {
     let mut unhealthy = cluster("a");
     unhealthy.membership.health = Some(Health {
         healthy: false,
@@ -352,7 +352,7 @@ fn a_runner_up_wakes_when_its_tolerance_has_ended() {
     assert_eq!(result.wake_at, Some(NOW + SignedDuration::from_secs(201)));
 }
 
-/// The affinity scores of clusters "a" and up under PickN.
+/// The affinity scores under PickN, sorted by cluster name.
 fn scores(terms: &Value, fleet: &[common::Cluster]) -> Vec<i32> {
     let policy = policy(json!({"placementType": "PickN", "numberOfClusters": 99,
         "affinity": {"clusterAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}}));
@@ -369,7 +369,7 @@ fn scores(terms: &Value, fleet: &[common::Cluster]) -> Vec<i32> {
 }
 
 #[test]
-fn preferred_terms_add_up() {
+fn affinity_score_is_the_sum_of_the_preferred_terms() {
     let fleet = [
         cluster("a").label("env", "prod").property("n", "0"),
         cluster("b").label("env", "prod").property("n", "3"),
@@ -429,16 +429,16 @@ fn preferred_terms_add_up() {
     assert_eq!(scores(&terms, &same), [0, 0]);
 }
 
-/// The reported namespaces of a cluster, whether it was selected before, and the reason against it.
+/// A cluster's reported namespaces, whether it was selected before, and the expected reason for rejecting it.
 type NamespaceRow<'a> = (Option<Option<&'a [&'a str]>>, bool, Option<&'a str>);
 
 #[test]
-fn a_namespaced_placement_goes_where_its_namespace_is() {
+fn namespaced_placement_skips_clusters_without_its_namespace() {
     let absent = "ClusterUnschedulable, cluster does not have the placement's namespace \"team\"; place the namespace first";
     let unknown = "ClusterUnschedulable, cluster has not reported its namespaces, so the placement's namespace may \
                    be missing";
     let rows: [NamespaceRow<'_>; 7] = [
-        // It does not report them, so nothing is known against it.
+        // A cluster that doesn't report namespaces is not rejected.
         (None, false, None),
         (Some(Some(&["team", "kube-system"])), false, None),
         (Some(Some(&["kube-system"])), false, Some(absent)),
@@ -492,7 +492,7 @@ fn a_namespaced_placement_goes_where_its_namespace_is() {
 }
 
 #[test]
-fn the_first_trouble_in_the_order_of_the_filters_is_named() {
+fn reason_names_the_first_filter_that_rejects_the_cluster() {
     let mut subject = cluster("a").silent().taint("k", "v");
     subject.namespaces = Some(Some(std::collections::BTreeMap::new()));
     let mut rows = Vec::new();
@@ -529,7 +529,7 @@ fn the_first_trouble_in_the_order_of_the_filters_is_named() {
 }
 
 #[test]
-fn a_wish_that_cannot_be_evaluated_is_told() {
+fn invalid_preferred_term_is_ignored_and_reported() {
     let policy = policy(json!({"placementType": "PickN", "numberOfClusters": 1,
         "affinity": {"clusterAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [
             {"weight": 1, "preference": {}},

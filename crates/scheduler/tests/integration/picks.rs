@@ -26,7 +26,7 @@ fn inside(name: &str) -> Cluster {
 }
 
 #[test]
-fn pick_all_keeps_what_this_policy_selected() {
+fn pick_all_keeps_clusters_that_the_current_policy_selected() {
     let fleet = [
         cluster("labels-changed"),
         inside("tainted").taint("k", "v"),
@@ -49,7 +49,7 @@ fn pick_all_keeps_what_this_policy_selected() {
 }
 
 #[test]
-fn pick_all_looks_again_at_what_an_earlier_policy_selected() {
+fn pick_all_rechecks_clusters_that_an_earlier_policy_selected() {
     let fleet = [
         inside("fits"),
         cluster("labels-changed"),
@@ -87,7 +87,7 @@ fn unscheduled_and_deleting_bindings_select_nothing() {
 }
 
 #[test]
-fn the_words_of_the_seed() {
+fn reason_names_the_selected_cluster_and_its_scores() {
     let result = run(&policy(json!({})), &[cluster("member1")], &[]);
     assert_eq!(
         result.selected[0].reason,
@@ -101,7 +101,7 @@ fn the_words_of_the_seed() {
     assert_eq!(result.selected[0].cluster_score, None);
 }
 
-/// Named, existing; selected, unselected, fulfilled.
+/// The named clusters and existing bindings; then the expected selected and unselected clusters, and `fulfilled`.
 type FixedRow<'a> = (
     &'a [&'a str],
     Vec<ExistingBinding<'a>>,
@@ -111,7 +111,7 @@ type FixedRow<'a> = (
 );
 
 #[test]
-fn pick_fixed() {
+fn pick_fixed_selects_named_clusters_that_are_eligible_or_bound() {
     let fleet = [
         cluster("a").taint("k", "v"),
         cluster("b").silent(),
@@ -156,7 +156,7 @@ fn pick_fixed() {
 }
 
 #[test]
-fn pick_n_takes_the_larger_name_and_trims_the_smaller() {
+fn pick_n_breaks_ties_in_favour_of_the_larger_name() {
     let fleet = ["a", "b", "c", "d"].map(cluster);
     let result = run(&pick_n(2), &fleet, &[]);
     assert_eq!(names(&result.selected), ["c", "d"]);
@@ -175,7 +175,7 @@ fn pick_n_takes_the_larger_name_and_trims_the_smaller() {
 }
 
 #[test]
-fn pick_n_trims_scheduled_then_lowest_score_then_smaller_name() {
+fn pick_n_scales_down_by_state_then_score_then_name() {
     let fleet = ["a", "b", "c", "d", "e", "f"].map(cluster);
     let existing = [
         scored("a", Bound, 0, 5),
@@ -202,7 +202,7 @@ fn pick_n_trims_scheduled_then_lowest_score_then_smaller_name() {
 }
 
 #[test]
-fn pick_n_is_sticky() {
+fn pick_n_keeps_bound_clusters_unless_they_leave() {
     let fleet = [
         cluster("a").silent(),
         cluster("b").taint("k", "v"),
@@ -231,7 +231,7 @@ fn pick_n_lets_earlier_selections_compete_and_win_ties() {
 }
 
 #[test]
-fn pick_n_without_a_number_undoes_nothing() {
+fn pick_n_without_a_number_keeps_its_clusters() {
     let odd = policy(json!({"placementType": "PickN"}));
     let result = run(&odd, &["a", "b"].map(cluster), &[bound("a")]);
     assert_eq!(names(&result.selected), ["a"]);
@@ -249,7 +249,7 @@ fn two_bindings_of_one_cluster_count_once() {
 }
 
 #[test]
-fn decisions_stay_within_the_schema() {
+fn number_of_decisions_stays_within_the_schema_limit() {
     let number = |n: usize| {
         (0..n)
             .map(|i| cluster(&format!("c{i:04}")))
@@ -307,24 +307,24 @@ fn spread_is_hard_by_default_with_skew_one() {
     assert_eq!(run(&spread(5, &two), &fleet, &[]).selected.len(), 5);
 }
 
-/// Bound (name and zone), candidate; the candidate's spread score.
+/// The bound clusters and the candidate, each as name and zone; then the candidate's expected spread score.
 type SpreadRow<'a> = (&'a [(&'a str, &'a str)], (&'a str, &'a str), i32);
 
 #[test]
-fn spread_scores() {
+fn spread_score_rewards_lower_skew_and_penalizes_violations() {
     let soft = json!([{"topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway"}]);
     let rows: [SpreadRow<'_>; 7] = [
         (&[], ("x", "only"), -1),
         (&[("p", "a"), ("q", "b")], ("x", "a"), -1),
         (&[("p", "a"), ("q", "b"), ("r", "b")], ("x", "a"), 1),
         (&[("p", "a"), ("q", "b"), ("r", "b")], ("x", "b"), -1000),
-        // Two smallest: no change; skew 1 is allowed.
+        // Two zones have the lowest count, so the skew stays 1, which is allowed.
         (
             &[("p", "a"), ("q", "b"), ("r", "c"), ("s", "c")],
             ("x", "b"),
             0,
         ),
-        // Between the extremes with skew 2, the constraint is always broken.
+        // The skew is already 2, so even a zone between the extremes breaks the constraint.
         (
             &[
                 ("p", "a"),
@@ -375,7 +375,7 @@ fn spread_beats_affinity_and_a_cluster_without_the_label_is_neutral() {
         "preferredDuringSchedulingIgnoredDuringExecution":
             [{"weight": 50, "preference": {"labelSelector": {"matchLabels": {"nice": "yes"}}}}]}}))
     .unwrap();
-    // n1 changes no skew (0), the others raise it (−1); then a2 by affinity.
+    // n1 leaves the skew unchanged (score 0), and the others raise it (−1). Among those, a2 wins by affinity.
     assert_eq!(names(&run(&policy, &fleet, &[]).selected), ["a2", "n1"]);
     // With a1 bound, b1 lowers the skew.
     assert_eq!(
@@ -385,7 +385,7 @@ fn spread_beats_affinity_and_a_cluster_without_the_label_is_neutral() {
 }
 
 #[test]
-fn a_thousand_clusters_over_three_constraints() {
+fn pick_n_spreads_a_thousand_clusters_over_three_constraints() {
     let fleet: Vec<_> = (0..1000)
         .map(|i| {
             zoned(&format!("c{i:04}"), &format!("z{}", i % 10))

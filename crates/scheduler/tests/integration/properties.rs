@@ -130,7 +130,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn order_does_not_matter(
+    fn input_order_does_not_change_the_schedule(
         fleet in any_fleet(),
         policy in any_policy(),
         existing in any_bindings(),
@@ -147,7 +147,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_new_goes_where_it_must_not(
+    fn newly_selected_clusters_are_eligible_and_untainted(
         fleet in any_fleet(),
         policy in any_policy(),
         existing in any_bindings(),
@@ -170,7 +170,7 @@ proptest! {
     }
 
     #[test]
-    fn what_this_policy_selected_stays(
+    fn pick_all_never_drops_a_cluster_of_the_current_policy(
         fleet in any_fleet(),
         policy in policy_of(0..1),
         existing in any_bindings(),
@@ -185,7 +185,7 @@ proptest! {
     }
 
     #[test]
-    fn a_second_pass_decides_the_same(
+    fn a_second_pass_returns_the_same_schedule(
         fleet in any_fleet(),
         policy in any_policy(),
         existing in any_bindings(),
@@ -197,7 +197,7 @@ proptest! {
     }
 
     #[test]
-    fn pick_n_finds_as_many_as_there_are(
+    fn pick_n_selects_n_clusters_or_all_feasible_ones(
         fleet in any_fleet(),
         policy in policy_of(1..2),
         existing in any_bindings(),
@@ -224,7 +224,7 @@ proptest! {
     }
 
     #[test]
-    fn scaling_keeps_what_runs(
+    fn scaling_never_replaces_a_selected_cluster(
         fleet in any_fleet(),
         policy in policy_of(1..2),
         existing in any_bindings(),
@@ -260,7 +260,7 @@ proptest! {
     }
 
     #[test]
-    fn twin_bindings_in_any_order(
+    fn order_of_duplicate_bindings_does_not_change_the_schedule(
         states in vec((any::<bool>(), any::<bool>(), option::of((0..3_i32, 0..3_i32))), 1..5),
         number in 0..3_i32,
     ) {
@@ -285,9 +285,9 @@ proptest! {
 }
 
 proptest! {
-    /// The comparison tries every relevant value: those of the tests, and some between and beyond them.
+    /// The fleet has a cluster for every relevant value: those of the selectors, and some between and beyond them.
     #[test]
-    fn tests_are_said_to_contradict_each_other_if_and_only_if_no_value_passes(
+    fn contradiction_is_reported_exactly_when_no_value_matches(
         tests in vec((prop::sample::select(vec!["Gt", "Ge", "Eq", "Ne", "Lt", "Le"]), 0..4_i32), 0..6),
     ) {
         let expressions: Vec<_> = tests

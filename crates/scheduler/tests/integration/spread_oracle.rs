@@ -11,7 +11,7 @@ use windlass_api::binding::BindingState;
 
 use crate::common::{self, Cluster, bound, cluster, policy, run, scored};
 
-/// Constraint: label, max skew, hard.
+/// A spread constraint: its label, its maximum skew, and whether it is hard.
 type Constraint = (&'static str, i32, bool);
 
 /// How one more cluster changes the skew over `key`, and the skew after it.
@@ -130,7 +130,7 @@ fn constrained(
 }
 
 #[test]
-fn fewer_clusters_stay_spread() {
+fn scaling_down_keeps_the_spread_of_a_hard_constraint() {
     let zone = |name: &str, zone: &str| cluster(name).label("zone", zone);
     let fleet = [
         zone("a", "A"),
@@ -138,7 +138,7 @@ fn fewer_clusters_stay_spread() {
         zone("c", "B"),
         zone("d", "B"),
     ];
-    // The last two were selected last, which made the spread even. They would otherwise be dropped first.
+    // c and d were selected last and evened out the spread, so they have the higher spread score.
     let held = [("a", -1), ("b", -1), ("c", 1), ("d", 1)]
         .map(|(name, spread)| scored(name, BindingState::Bound, spread, 0));
     let left = |hard| {
@@ -185,7 +185,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn picks_are_those_of_the_plain_reading(
+    fn selection_matches_a_naive_implementation(
         fleet in any_fleet(),
         constraints in any_constraints(),
         number in 0..60_usize,
@@ -194,7 +194,7 @@ proptest! {
         let mut held: Vec<&str> = held.iter().map(|i| i.get(&fleet).name.as_str()).collect();
         held.sort_unstable();
         held.dedup();
-        // With more clusters than wanted, some are dropped, which is another rule.
+        // Scaling down follows another rule, which the next test covers.
         let number = number.max(held.len());
         let policy = constrained(number, &constraints);
         let existing: Vec<_> = held.iter().map(|name| bound(name)).collect();
@@ -207,7 +207,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_left_is_that_of_the_plain_reading(
+    fn scaling_down_matches_a_naive_implementation(
         fleet in any_fleet(),
         constraints in any_constraints(),
         number in 0..8_usize,
@@ -237,7 +237,7 @@ proptest! {
     }
 
     #[test]
-    fn a_constraint_that_holds_goes_on_holding(
+    fn scaling_down_never_breaks_a_satisfied_constraint(
         fleet in any_fleet(),
         max in 1..4_i32,
         number in 0..40_usize,

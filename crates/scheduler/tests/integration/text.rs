@@ -14,7 +14,7 @@ fn labels(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn selectors_match_as_kubernetes_says() {
+fn label_selectors_follow_kubernetes_semantics() {
     let set = labels(&[("env", "prod"), ("zone", "a")]);
     let rows = [
         (json!({}), true),
@@ -74,7 +74,7 @@ fn selectors_match_as_kubernetes_says() {
 }
 
 #[test]
-fn a_bad_selector_is_an_error_for_every_object() {
+fn invalid_selector_is_an_error_for_any_labels() {
     let key = || "env".to_owned();
     let rows = [
         (

@@ -30,7 +30,7 @@ pub struct Cluster {
     pub taints: Vec<Taint>,
     pub properties: BTreeMap<String, PropertyValue>,
     pub usage: ResourceUsage,
-    /// `None`: it doesn't report them.
+    /// `None` if the cluster doesn't report namespaces; `Some(None)` if its first report is missing.
     pub namespaces: Option<Option<BTreeMap<String, String>>>,
     pub membership: Membership,
 }
