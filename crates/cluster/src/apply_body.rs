@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exactly_these_characters() {
+    fn only_characters_that_break_yaml_are_escaped() {
         for (text, expected) in [
             ("plain ä 漢 🚢 \u{a0}", "\"plain ä 漢 🚢 \u{a0}\""),
             ("a\u{85}b", r#""a\u0085b""#),
@@ -42,7 +42,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_text_stays_the_same(text in any::<String>()) {
+        fn escaping_preserves_the_json_value(text in any::<String>()) {
             let json = Value::from(text);
             let read: Value = serde_json::from_str(&escaped(&json.to_string())).unwrap();
             prop_assert_eq!(read, json);

@@ -55,7 +55,7 @@ pub use windlass_api::ObjectKey;
 pub struct Unreadable {
     /// Plural of its kind.
     pub resource: String,
-    /// Which object.
+    /// The object's namespace and name.
     pub key: ObjectKey,
     /// Its metadata. Labels and owner references identify its owner.
     pub metadata: Box<ObjectMeta>,
@@ -76,7 +76,7 @@ impl std::fmt::Display for Unreadable {
 /// One change of one object.
 #[derive(Debug)]
 pub struct Change<K> {
-    /// Which object.
+    /// The object's namespace and name.
     pub key: ObjectKey,
     /// The old state; none if it is new.
     pub old: Option<Arc<K>>,
@@ -144,7 +144,7 @@ where
     }
 }
 
-/// See the module. Clones share the cache.
+/// The objects of one watch, by key and by index. Clones share the cache.
 pub struct Cache<K> {
     content: Arc<Content>,
     trim: Option<fn(&mut K)>,
@@ -234,28 +234,28 @@ where
         }
     }
 
-    /// The object of that key.
+    /// The object with that key.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
         let slot = self.content.store.read().get(key)?;
         typed(slot.object())
     }
 
-    /// Every object, by key.
+    /// All objects, sorted by key.
     #[must_use]
     pub fn list(&self) -> Vec<Arc<K>> {
         let objects = self.content.store.read().list();
         all_typed(objects)
     }
 
-    /// The objects of one namespace, by name.
+    /// The objects of one namespace, sorted by name.
     #[must_use]
     pub fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
         let objects = self.content.store.read().in_namespace(namespace);
         all_typed(objects)
     }
 
-    /// The objects with a value of an index, by key. An undeclared index finds nothing.
+    /// The objects that have `value` in an index, sorted by key. An undeclared index finds nothing.
     #[must_use]
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
         all_typed(
@@ -264,13 +264,13 @@ where
         )
     }
 
-    /// The keys of those objects. This and the next three methods unpack nothing.
+    /// The keys of the objects that have `value` in an index. This and the next three methods unpack nothing.
     #[must_use]
     pub fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
         self.content.by_index(index, value, |key, _| key.clone())
     }
 
-    /// The values that those objects have for another index.
+    /// The values in the index `other` of the objects that have `value` in `index`.
     #[must_use]
     pub fn values_by_index(
         &self,
@@ -317,7 +317,7 @@ where
         self.len() == 0
     }
 
-    /// The objects that can't be read, by key. See the module.
+    /// The objects that exist but can't be read, sorted by key.
     #[must_use]
     pub fn unreadable(&self) -> Vec<Unreadable> {
         self.content.store.read().unreadable()
@@ -364,8 +364,8 @@ where
         self.failure().map(|error| error.to_string())
     }
 
-    /// Adds the answer to an own write, unless the cache has a newer state. If the answer shows the end of an object
-    /// (its last finalizer was removed), this removes the object.
+    /// Adds the response to one of our writes, unless the cache has a newer state. If the response shows that the
+    /// object is gone (its last finalizer was removed), this removes the object.
     ///
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
@@ -373,8 +373,8 @@ where
         self.content.put(object, store::Source::Own);
     }
 
-    /// Records an own deletion; `object` is its last state. An object with finalizers still exists, so the watch
-    /// reports its end. The same must be true for kinds with graceful deletion (Pods, Namespaces).
+    /// Records one of our deletions; `object` is its last state. An object with finalizers still exists, so it stays
+    /// until the watch reports its deletion. The same must be true for kinds with graceful deletion (Pods, Namespaces).
     pub fn observe_deleted(&self, object: &K) {
         if object.finalizers().is_empty() {
             self.content.remove(object.meta());

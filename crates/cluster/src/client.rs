@@ -68,7 +68,7 @@ impl ConnectOptions {
         }
     }
 
-    /// For a read-only client.
+    /// Makes the client read-only.
     #[must_use]
     pub fn reading(self) -> Self {
         Self {
@@ -110,8 +110,8 @@ pub async fn connect(
                 .map_err(|error| unusable(&*error, plugin.as_deref().unwrap_or_default()))?
         }
     };
-    // The layer that was added last comes first, so the timeout of a request starts after it has got its place. The
-    // place is released when the response begins, so open watches use none.
+    // The layer that was added last comes first, so a request's timeout starts after it has got a concurrency permit.
+    // The permit is released when the response begins, so open watches hold none.
     Ok(
         ClientBuilder::new(service.and_then(retry_after::into_status), namespace)
             .with_layer(
@@ -153,7 +153,7 @@ pub fn retrying(client: Client) -> Client {
     Client::new(service, namespace)
 }
 
-/// What a user can do about a kubeconfig. `plugin` is its credential plugin.
+/// Turns an error into a message that tells the user how to fix the kubeconfig. `plugin` is its credential plugin.
 fn unusable(error: &(dyn std::error::Error + 'static), plugin: &str) -> ConnectError {
     let why = chain(error);
     ConnectError::Unusable(match error.downcast_ref() {
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn credentials_that_can_not_be_used_are_named() {
+    async fn error_explains_why_credentials_are_unusable() {
         install_crypto();
         let exec = |command: &str| {
             let version = "client.authentication.k8s.io/v1";
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_usable_kubeconfig_connects_and_others_say_why_not() {
+    async fn connect_accepts_valid_settings_and_rejects_invalid_ones() {
         install_crypto();
         let requests = RequestCounter::new(&Registry::new()).unwrap();
         let options = ConnectOptions::new("m1");

@@ -190,16 +190,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_panic_reaches_whoever_waits() {
+    async fn task_panic_is_returned_through_the_join_handle() {
         let handle = spawn("test", async { panic!("on purpose") });
         assert!(handle.await.unwrap_err().is_panic());
         let handle = spawn_blocking("test", || panic!("on purpose"));
         assert!(handle.await.unwrap_err().is_panic());
     }
 
-    /// This test is the process, too.
+    /// The test starts itself as a child process, which then panics.
     #[test]
-    fn a_process_can_end_with_a_task_that_panics() {
+    fn end_on_panic_exits_the_process_when_a_task_panics() {
         const CHILD: &str = "WINDLASS_TEST_ENDS_ON_PANIC";
         let runtime = tokio::runtime::Runtime::new().unwrap();
         if std::env::var_os(CHILD).is_some() {
@@ -212,7 +212,7 @@ mod tests {
         let mut itself = std::process::Command::new(std::env::current_exe().unwrap());
         itself.args([
             "--exact",
-            "clock::tests::a_process_can_end_with_a_task_that_panics",
+            "clock::tests::end_on_panic_exits_the_process_when_a_task_panics",
         ]);
         let ended = itself.env(CHILD, "1").output().unwrap();
         assert_eq!(ended.status.code(), Some(PANICKED));

@@ -69,7 +69,7 @@ pub struct Discovery {
 
 type Known = HashMap<GroupVersionKind, KnownKind>;
 
-/// The same kinds that another server has, if there is one. Most members of a fleet have the same.
+/// Returns another server's copy if it has the same kinds. Most members of a fleet do.
 fn shared(known: Known) -> Arc<Known> {
     static RECENT: parking_lot::Mutex<Vec<Weak<Known>>> = parking_lot::Mutex::new(Vec::new());
     let mut recent = RECENT.lock();
@@ -125,7 +125,7 @@ impl Kinds {
 }
 
 impl Discovery {
-    /// This sends nothing yet.
+    /// Creates the discovery without sending a request.
     #[must_use]
     pub fn new(client: Client) -> Self {
         Self {
@@ -215,17 +215,17 @@ impl Discovery {
 
     /// Forgets everything. The next lookup asks the server.
     pub fn invalidate(&self) {
-        // This comes first: the answer to an earlier request no longer counts as complete.
+        // Increment first, so that the response to an earlier request no longer counts as complete.
         self.generation.fetch_add(1, Ordering::AcqRel);
         self.write(|kinds| *kinds = Kinds::default());
-        // This comes last: a reader of this number also sees the change.
+        // Increment again, so that a reader of this number also sees the change.
         self.generation.fetch_add(1, Ordering::AcqRel);
     }
 
     /// Asks the server again. If the answer differs from the known one, forgets everything like [`Self::invalidate`].
     /// Returns whether it did.
     pub async fn refresh(&self) -> bool {
-        // Nobody else asks in the meantime.
+        // The lock keeps others from fetching in the meantime.
         let _asked = self.fetch.lock().await;
         let answer = self.ask_all().await;
         let is_same = answer.is_ok_and(|answer| {
@@ -254,7 +254,8 @@ impl Discovery {
     }
 
     async fn fetch_all(&self, asked: &mut Asked) -> Result<Kinds, ApiError> {
-        // A failure counts for those who are already waiting, not for later callers. A success was invalidated.
+        // A recent failure is returned again, so that waiting callers share it. A recent success can't be reused,
+        // because it has been invalidated.
         if let Some((at, Err(error))) = &asked.all
             && clock::monotonic().saturating_duration_since(*at) < PAUSE
         {

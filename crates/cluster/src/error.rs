@@ -36,7 +36,7 @@ pub enum ApiError {
     },
 }
 
-/// etcd rejects objects above its limit, and the API server's own client for etcd those above another one.
+/// Whether a message reports one of the two size limits: that of etcd, or that of the API server's etcd client.
 fn is_too_large(message: &str) -> bool {
     ["request is too large", "send message larger than max"]
         .iter()
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn classes() {
+    fn status_code_determines_the_error_class() {
         let class = |code, reason: &str| ApiError::from_status(&status(code, reason));
         let m = || "m".to_owned();
         assert_eq!(class(404, "NotFound"), ApiError::NotFound(m()));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_that_goes_away_is_waited_for() {
+    fn terminating_namespace_is_a_transient_error() {
         let cause = StatusCause {
             reason: "NamespaceTerminating".into(),
             message: String::new(),
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_too_large_for_etcd_is_for_somebody_to_act_on() {
+    fn object_too_large_for_etcd_is_a_permanent_error() {
         for message in [
             "etcdserver: request is too large",
             "rpc error: code = ResourceExhausted desc = trying to send message larger than max (2100000 vs. 2097152)",
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn the_status_own_hint_goes_first() {
+    fn retry_delay_in_the_status_overrides_the_header() {
         let details = StatusDetails {
             retry_after_seconds: 3,
             ..no_details()
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_never_empty_nor_endless() {
+    fn error_message_is_never_empty_or_over_the_limit() {
         let mut status = status(503, "ServiceUnavailable");
         status.message.clear();
         assert_eq!(
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_read_is_never_quoted() {
+    fn decode_error_never_quotes_the_response() {
         let error = serde_json::from_str::<u8>("\"hunter2\"").unwrap_err();
         let error = ApiError::from_kube(kube::Error::SerdeError(error));
         assert!(
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_message_keeps_its_cause() {
+    fn shortened_message_keeps_its_cause() {
         let said = |message: String| {
             let status = Status {
                 message,

@@ -76,7 +76,7 @@ pub struct NewEvent {
     pub reason: String,
     /// The action that was taken or has failed, one CamelCase word.
     pub action: &'static str,
-    /// The message for people.
+    /// The human-readable message.
     pub note: String,
     /// Distinguishes events with the same reason that are not repetitions, for example by the index of a snapshot.
     pub about: String,
@@ -84,8 +84,7 @@ pub struct NewEvent {
     pub annotations: BTreeMap<String, String>,
 }
 
-/// The name of a process of a program in events. It contains the name of the host, which is the pod's name in a
-/// cluster.
+/// The reporting instance of this process in events. It contains the host name, which is the Pod's name in a cluster.
 #[must_use]
 pub fn instance(program: &str) -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
@@ -193,8 +192,8 @@ impl Events {
     /// Waits until pending events are processed, but at most for `limit`. Call this before the process ends.
     pub async fn drain(&self, limit: Duration) {
         let Some(queue) = &self.queue else { return };
-        // If nothing waits, all places in the queue are free. Events that are not sent in time are lost, like any
-        // others.
+        // Reserving the whole capacity succeeds only when the queue is empty. Events that are not sent in time are
+        // lost.
         drop(tokio::time::timeout(limit, queue.reserve_many(CAPACITY)).await);
     }
 
@@ -325,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_keeps_to_the_limits_of_the_api() {
+    fn event_stays_within_the_api_limits() {
         let now: Timestamp = "2026-01-01T00:00:00.123456Z".parse().unwrap();
         for (name, note) in [
             ("web".to_owned(), "short".to_owned()),
@@ -351,7 +350,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn news_that_do_not_fit_are_counted_and_nobody_waits() {
+    async fn full_queue_drops_and_counts_events_without_blocking() {
         let (queue, _news) = mpsc::channel(1);
         let events = Events {
             queue: Some(queue),

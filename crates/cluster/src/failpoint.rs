@@ -31,7 +31,7 @@ static CHOSEN: LazyLock<Option<(Mode, Choice)>> =
 /// Number of counted writes so far.
 static WRITES: AtomicU64 = AtomicU64::new(0);
 
-/// Which writes: the first one, and the distance between the next ones, if there are any.
+/// The chosen writes: the first one, and the interval after it, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Choice {
     first: u64,
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_read_and_what_counts() {
+    fn failpoint_parses_its_setting_and_skips_periodic_writes() {
         for (text, expected, chosen) in [
             ("before:1", Mode::Before, vec![1]),
             ("after:20", Mode::After, vec![20]),

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_in_every_encoding_that_editors_save() {
+    fn utf8_and_utf16_files_are_decoded() {
         let wide = |mark: [u8; 2], write: fn(u16) -> [u8; 2]| {
             let units = OBJECT.encode_utf16().flat_map(write);
             mark.into_iter().chain(units).collect::<Vec<u8>>()
@@ -245,14 +245,14 @@ mod tests {
     }
 
     #[test]
-    fn only_comments_can_have_another_encoding() {
+    fn invalid_utf8_is_allowed_only_in_comments() {
         let with = |line: &[u8]| decode(&[OBJECT.as_bytes(), line].concat());
         assert_eq!(with(b"# caf\xE9"), Ok(vec![object()]));
         assert!(with(b"a: caf\xE9").unwrap_err().contains("not UTF-8"));
     }
 
     #[test]
-    fn a_folder_stands_for_its_manifests_in_order() {
+    fn manifests_in_a_folder_are_read_in_name_order() {
         let folder = std::env::temp_dir().join(format!("windlass-files-{}", std::process::id()));
         std::fs::create_dir_all(folder.join("sub.yaml")).unwrap();
         for name in ["c.yml", "a.yaml", "b.json", "d.txt", "sub.yaml/e.yaml"] {
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn every_object_of_a_text() {
+    fn yaml_documents_json_streams_and_lists_are_split_into_objects() {
         let two = [object(), object()];
         let json = object().to_string();
         let rows = [

@@ -23,7 +23,8 @@ use crate::timing::Timing;
 /// The error of a write while the gate is closed.
 pub const NOT_LEADER: &str = "not the leader";
 
-/// See the module. Clones share the gate. The default one is always open, for processes that need no lease.
+/// Lets writes pass only while this process holds the lease. Clones share the gate. The default gate is always open,
+/// for processes that need no lease.
 #[derive(Clone, Default)]
 pub struct Gate {
     inner: Option<Arc<Inner>>,
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_is_open_from_a_renewal_to_the_deadline() {
+    async fn gate_is_open_from_a_renewal_until_the_deadline() {
         assert!(
             Gate::default().is_open(),
             "who needs no lease is let through"
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_under_way_is_cut_at_the_end_of_the_lease_unless_that_moves_on() {
+    async fn running_request_is_cancelled_when_the_lease_expires() {
         let gate = gate();
         let began = clock::monotonic();
         gate.renewed(began);
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_closed_gate_tells_when_nothing_is_under_way() {
+    async fn closed_gate_is_drained_when_running_requests_finish() {
         let gate = gate();
         gate.renewed(clock::monotonic());
         let closing = async {

@@ -3,9 +3,9 @@
 use kube::Resource;
 use windlass_api::scoped::Scope;
 
-/// The data that the API needs besides the type, from an object of the type.
+/// Derives kube's dynamic type, which the API needs besides the Rust type, from an object.
 pub trait KindOf<K> {
-    /// For this object.
+    /// The dynamic type of this object.
     fn of(object: &K) -> Self;
 }
 

@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_pod_the_token_stays_a_file() {
+    fn in_cluster_kubeconfig_refers_to_the_token_file() {
         for (host, server) in [
             ("10.96.0.1", "https://10.96.0.1:443"),
             ("fd00::1", "https://[fd00::1]:443"),
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn several_files_are_one_kubeconfig() {
+    fn several_kubeconfig_files_are_merged() {
         let folder = std::env::temp_dir().join(format!("windlass-merged-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let file = |name: &str, text: &str| {
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_without_proof_of_identity_is_accepted_and_flagged() {
+    fn insecure_kubeconfig_is_accepted_and_flagged() {
         let skip = config("token: abc", ", insecure-skip-tls-verify: true");
         assert!(is_insecure(
             &parse_stored_kubeconfig(skip.as_bytes()).unwrap()
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_reaches_outside_is_refused_and_named() {
+    fn stored_kubeconfig_with_plugins_or_file_paths_is_rejected() {
         for (user, cluster, field) in [
             (
                 "exec: {command: sh, apiVersion: client.authentication.k8s.io/v1}",
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_that_is_not_the_current_one_may_not_reach_outside_either() {
+    fn file_paths_are_rejected_in_unused_users_too() {
         let text = format!(
             "{}- {{name: v, user: {{tokenFile: /etc/passwd}}}}\n",
             config("token: a", "")
@@ -427,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_nowhere_is_refused_without_being_quoted() {
+    fn invalid_kubeconfig_is_rejected_without_quoting_it() {
         let nowhere =
             config("token: hunter2", "").replace("current-context: c", "current-context: d");
         let serverless = config("token: hunter2", "").replace("https://127.0.0.1:1", "");

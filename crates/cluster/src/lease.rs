@@ -8,7 +8,7 @@
 //! | [`unused`] | marks an old lease that a running process does not use |
 //! | this one | reads and writes the lease as decided by [`step`] |
 //!
-//! If the API server of a leader is away, the leader stops writing, and continues when it can renew the lease. Its
+//! If the API server of a leader is down, the leader stops writing, and continues when it can renew the lease. Its
 //! caches have missed nothing, because no other process was the leader. A process that has lost the lease to another
 //! one ends, because a new process starts from the current state.
 
@@ -311,8 +311,8 @@ impl Elector {
         }
     }
 
-    /// Releases the lease. If the answer to an own renewal was lost, there is a conflict; the lease is then read once
-    /// more.
+    /// Releases the lease. If the response to one of our renewals was lost, there is a conflict; the lease is then read
+    /// once more.
     async fn give_back(&mut self) {
         for _ in 0..2 {
             let Some(lease) = self.state.released(clock::precise_now()) else {

@@ -68,7 +68,7 @@ impl Tasks {
         self.0.push(clock::spawn(name, task));
     }
 
-    /// Starts that many workers.
+    /// Starts `count` workers.
     pub fn spawn_many<F>(&mut self, name: &'static str, count: usize, worker: impl Fn() -> F)
     where
         F: Future<Output = ()> + Send + 'static,

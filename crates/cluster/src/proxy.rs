@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_by_scheme_and_case() {
+    fn proxy_variable_is_chosen_by_scheme_and_uppercase_wins() {
         for (variables, server, expected) in [
             (&[][..], "https://a", "direct"),
             (&[("HTTPS_PROXY", "http://p:1")], "https://a", "http://p:1/"),
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_asked_directly() {
+    fn loopback_and_no_proxy_hosts_bypass_the_proxy() {
         for (entries, server, direct) in [
             ("", "localhost", true),
             ("", "127.8.0.1:6443", true),

@@ -41,12 +41,12 @@ pub struct Depth {
     pub delayed: usize,
 }
 
-/// See the module. Clones share the queue.
+/// A work queue with delays and a backoff per key. Clones share the queue.
 pub struct Queue<T> {
     shared: Arc<Shared<T>>,
 }
 
-// parking_lot's locks lack these marks, which are a part of the public API.
+// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
 impl<T> std::panic::UnwindSafe for Queue<T> {}
 impl<T> std::panic::RefUnwindSafe for Queue<T> {}
 
@@ -364,7 +364,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_waits_once_and_has_one_worker() {
+    async fn key_is_deduplicated_and_given_to_one_worker_at_a_time() {
         let queue = Queue::new();
         queue.add("a");
         queue.add("a");
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn changes_overtake_the_start() {
+    async fn changed_keys_are_processed_before_initial_keys() {
         let queue = Queue::new();
         for key in [1, 2, 3] {
             queue.add_initial(key);
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_earliest_delay_counts() {
+    async fn earliest_of_several_delays_wins() {
         let queue = Queue::new();
         let began = clock::monotonic();
         queue.add_after("a", Duration::from_secs(60));
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_delay_added_while_a_worker_waits_is_heard() {
+    async fn earlier_delay_wakes_a_waiting_worker_in_time() {
         let queue = Queue::new();
         queue.add_after("late", Duration::from_secs(60));
         let worker = clock::spawn("test", {
@@ -463,9 +463,8 @@ mod tests {
         assert!(queue.retry("a", None) < Duration::from_millis(7));
     }
 
-    /// A delay of centuries causes no panic.
     #[tokio::test(start_paused = true)]
-    async fn no_delay_is_too_long() {
+    async fn huge_delay_is_capped_without_a_panic() {
         let queue = Queue::new();
         queue.add_after("a", Duration::MAX);
         let delay = queue.retry("b", Some(Duration::MAX));

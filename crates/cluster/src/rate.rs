@@ -1,7 +1,7 @@
 //! An optional limit for the number of requests per second to an API server.
 //!
 //! It is a token bucket: a burst of requests can be sent at once, and a fixed number per second after that. Further
-//! requests wait in order of arrival, before they get one of the places for parallel requests.
+//! requests wait in order of arrival, before they get a concurrency permit.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use tower::{Layer, Service};
 
 use crate::clock::{self, Instant};
 
-/// The number of requests per second, and at once.
+/// A request rate and a burst size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     /// Time until one more request can be sent.
@@ -63,7 +63,7 @@ impl Bucket {
     }
 }
 
-/// See the module. Without a rate, there is no limit.
+/// Limits the requests per second. Without a rate, there is no limit.
 #[derive(Clone, Copy)]
 pub(crate) struct RateLayer(pub(crate) Option<Rate>);
 
@@ -89,11 +89,11 @@ pub(crate) struct Limited<S> {
 
 /// The state of the current request.
 enum PermitState {
-    /// There is none.
+    /// There is no request.
     Idle,
-    /// It waits.
+    /// The request waits for its token.
     Waits(Pin<Box<dyn Future<Output = ()> + Send>>),
-    /// It can be sent.
+    /// The request can be sent.
     May,
 }
 
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_that_make_sense() {
+    fn invalid_qps_and_burst_values_are_rejected() {
         for (qps, burst) in [(1.0, 1), (250.0, 1000), (0.5, 1)] {
             assert!(Rate::new(qps, burst).is_ok(), "{qps} {burst}");
         }
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_goes_at_once_and_the_rest_at_its_pace() {
+    fn requests_beyond_the_burst_are_delayed() {
         let start = clock::monotonic();
         let mut bucket = Bucket::new(Rate::new(10.0, 20).unwrap(), start);
         let waits: Vec<u128> = (0..22).map(|_| bucket.take(start).as_millis()).collect();
@@ -171,7 +171,7 @@ mod tests {
     proptest! {
         /// In any period, there are at most as many requests as the burst plus the rate for that period.
         #[test]
-        fn the_rate_is_kept(pauses in proptest::collection::vec(0u64..400, 1..60), burst in 10u32..20) {
+        fn requests_never_exceed_the_rate_plus_the_burst(pauses in proptest::collection::vec(0u64..400, 1..60), burst in 10u32..20) {
             let start = clock::monotonic();
             let mut bucket = Bucket::new(Rate::new(10.0, burst).unwrap(), start);
             let mut now = start;

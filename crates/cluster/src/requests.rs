@@ -64,7 +64,7 @@ impl RequestCounter {
                         .map_or("", |label| label.value())
                 };
                 if value("target") == target {
-                    // An error means that the series no longer exists, which is what is wanted.
+                    // An error means that the series is already gone.
                     drop(self.counter.remove_label_values(&[
                         target,
                         value("verb"),
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths() {
+    fn resource_is_parsed_from_the_request_path() {
         for (path, resource, named) in [
             ("/api/v1/namespaces", "namespaces", false),
             ("/api/v1/namespaces/web", "namespaces", true),
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn verbs() {
+    fn verb_is_derived_from_method_query_and_path() {
         for (method, query, named, verb) in [
             (Method::GET, "watch=true", false, "watch"),
             (Method::GET, "limit=5", false, "list"),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn many_clusters_share_their_series() {
+    fn clusters_beyond_the_limit_share_one_metric_label() {
         let counter = RequestCounter::new(&Registry::new()).unwrap();
         for n in 0..MOST_NAMED {
             assert_eq!(counter.name(n.to_string()), n.to_string());
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_leaves_takes_its_series_along() {
+    fn forgetting_a_cluster_removes_its_metric_series() {
         let registry = Registry::new();
         let counter = RequestCounter::new(&registry).unwrap();
         let request = Request::get("/api/v1/pods").body(()).unwrap();

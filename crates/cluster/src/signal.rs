@@ -1,5 +1,5 @@
-//! Wakes those who wait for a change, in the order in which they started to wait. Tokio's `watch` uses a random
-//! order, but a simulation must run in the same way every time.
+//! Wakes tasks that wait for a change, in the order in which they started to wait. Tokio's `watch` uses a random order,
+//! but a simulation must run in the same way every time.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
-/// See the module. Clones are the same signal.
+/// Notifies waiters of a change, in the order in which they started to wait. Clones share the signal.
 #[derive(Clone, Debug, Default)]
 pub struct Signal(Arc<Inner>);
 

@@ -82,7 +82,7 @@ pub(crate) fn random() -> Option<u64> {
 #[derive(Clone, Debug, Default)]
 pub struct Process(Arc<Mutex<Vec<AbortHandle>>>);
 
-// parking_lot's locks lack these marks, which are a part of the public API.
+// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
 impl std::panic::UnwindSafe for Process {}
 impl std::panic::RefUnwindSafe for Process {}
 

@@ -73,7 +73,7 @@ pub(crate) fn wire(config: &Config) -> Option<Wired> {
     })
 }
 
-/// See [`wire`].
+/// A service that sends requests to a simulated server.
 pub(crate) struct Wired {
     wire: Wire,
     authorization: HeaderValue,

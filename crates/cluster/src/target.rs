@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_needs_no_scheme() {
+    fn missing_url_scheme_is_inferred_from_the_tls_settings() {
         for (cluster, user, expected) in [
             ("{server: 'a:1'}", "{}", "http://a:1"),
             (
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kubeconfigs_proxy_comes_first() {
+    fn kubeconfig_proxy_overrides_the_environment() {
         let env = [
             ("HTTPS_PROXY", "http://env:1"),
             ("NO_PROXY", "10.0.0.1,b.example.com"),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proxys_password_is_in_no_error() {
+    fn errors_never_contain_the_proxy_password() {
         let own = "server: 'https://a', proxy-url: 'gopher://u:hunter2@p'";
         let error = proxy(own, &[]).unwrap_err();
         assert!(

@@ -1,8 +1,8 @@
 //! Every request to an API server passes this layer, which counts it and limits the time until the response begins.
 //!
-//! The limit applies until the head of the response arrives. A watch sends its head at once, so the limit does not
-//! end it. If a server accepts a list or a write and then does not answer, the request no longer uses one of the
-//! places for parallel requests.
+//! The limit applies until the head of the response arrives. A watch sends its head at once, so the limit does not end
+//! it. If a server accepts a list or a write and then does not answer, the limit frees the request's concurrency
+//! permit.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,7 +14,7 @@ use tower::{BoxError, Layer, Service};
 
 use crate::requests::{RequestCounter, is_dry_run};
 
-/// See the module. Created by [`RequestCounter::layer`].
+/// Counts requests, and limits the time until their response begins. Created by [`RequestCounter::layer`].
 #[derive(Clone)]
 pub struct TransportLayer {
     requests: RequestCounter,
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_client_that_only_reads_sends_nothing_else() {
+    async fn read_only_client_rejects_writes() {
         let requests = RequestCounter::new(&Registry::new()).unwrap();
         let layer = requests.layer("hub", Duration::from_secs(1));
         let server = service_fn(|request: Request<()>| async move {

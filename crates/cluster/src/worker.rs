@@ -24,7 +24,7 @@ pub enum Next {
 }
 
 impl Next {
-    /// This, or after that time if it is earlier. A backoff is unchanged.
+    /// The earlier of `self` and `other`. A backoff is unchanged.
     #[must_use]
     pub fn sooner(self, other: Option<Duration>) -> Self {
         match (self, other) {
@@ -82,9 +82,9 @@ mod tests {
 
     use super::*;
 
-    /// If a bug affects one key, the other keys keep their worker, and that key is retried.
+    /// The worker continues with the other keys.
     #[tokio::test(start_paused = true)]
-    async fn a_panic_is_a_failure_of_one_key() {
+    async fn panic_fails_and_retries_only_its_own_key() {
         let queue = Queue::new();
         queue.add("bad");
         queue.add("good");
@@ -100,7 +100,7 @@ mod tests {
             }
             async move {
                 if count == 1 {
-                    // A panic without its output.
+                    // Unlike `panic!`, this prints nothing.
                     std::panic::resume_unwind(Box::new("a bug"));
                 }
                 Ok(Next::Event)
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sooner_of_two_moments_counts() {
+    fn sooner_picks_the_earlier_delay_but_keeps_a_backoff() {
         let (short, long) = (Duration::from_secs(1), Duration::from_secs(2));
         for (next, other, expected) in [
             (Next::Event, None, Next::Event),

@@ -72,7 +72,7 @@ impl Propagation {
     }
 }
 
-/// See the module.
+/// Sends writes to an API server, and reads the object back if a response is lost.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
@@ -98,8 +98,8 @@ impl Writer {
         }
     }
 
-    /// The writer that, together with its clones, sends at most so many writes at a time. More would only wait in the
-    /// server, in front of other requests.
+    /// Limits this writer and its clones to `writes` concurrent writes. More would only wait in the server, in front of
+    /// other requests.
     #[must_use]
     pub fn with_concurrency(self, writes: usize) -> Self {
         Self {
@@ -108,7 +108,7 @@ impl Writer {
         }
     }
 
-    /// The writer whose replaces fail if the server would drop an unknown field.
+    /// Makes replaces fail if the server would drop an unknown field.
     #[must_use]
     pub fn with_strict_fields(self) -> Self {
         Self {
@@ -117,7 +117,7 @@ impl Writer {
         }
     }
 
-    /// The writer with a gate for its writes. If the gate rejects a write, the error is like that of an outage, with
+    /// Sends all writes through a gate. If the gate rejects a write, the error is like that of an outage, with
     /// [`crate::gate::NOT_LEADER`].
     #[must_use]
     pub fn with_gate(self, gate: Gate) -> Self {
@@ -130,7 +130,7 @@ impl Writer {
         &self.gate
     }
 
-    /// The writer with another limit for one request.
+    /// Sets the timeout of each request.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
@@ -181,7 +181,7 @@ impl Writer {
     /// write cheaper. A create can't do this. Use it only for objects that nobody applies.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::replace`].
     pub async fn replace_untracked<K>(&self, mut object: K) -> Result<K, ApiError>
     where
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
@@ -431,7 +431,7 @@ impl Writer {
     /// The object as it would be after [`Self::json_patch_dyn`]. This is a dry run: the server stores nothing.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::json_patch_dyn`].
     pub async fn check_json_patch_dyn(
         &self,
         kind: &ApiResource,
@@ -446,7 +446,7 @@ impl Writer {
     /// As [`Self::json_patch_dyn`], for the status.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::json_patch_dyn`].
     pub async fn json_patch_status_dyn(
         &self,
         kind: &ApiResource,

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_scalars_mean_what_they_mean_to_helm() {
+    fn plain_scalars_are_parsed_as_helm_parses_them() {
         for (text, value) in [
             ("0644", json!(420)),
             ("-0644", json!(-420)),
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_grows_by_its_aliases_is_refused() {
+    fn excessive_alias_expansion_is_rejected() {
         let mut text = format!("a0: &a0 [{}]\n", vec!["xxxxxxxxxxxxxxxx"; 1000].join(","));
         for level in 1..9 {
             let last = format!("*a{}", level - 1);

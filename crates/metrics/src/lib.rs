@@ -1,4 +1,4 @@
-//! The server for `/metrics`, `/healthz` and `/readyz`, and the process' own metrics.
+//! The server for `/metrics`, `/healthz` and `/readyz`, and the metrics of the process itself.
 
 mod process;
 
@@ -16,12 +16,12 @@ use axum::routing::get;
 use prometheus::{Encoder, Registry, TextEncoder};
 use tokio::net::TcpListener;
 
-/// Tells what is not ready yet; empty means ready.
+/// Lists the components that are not ready yet. An empty list means ready.
 #[derive(Clone)]
 pub struct Readiness(Arc<dyn Fn() -> Vec<String> + Send + Sync>);
 
 impl Readiness {
-    /// Asks `waits_for` at every probe.
+    /// Calls `waits_for` on every probe.
     pub fn new(waits_for: impl Fn() -> Vec<String> + Send + Sync + 'static) -> Self {
         Self(Arc::new(waits_for))
     }
@@ -33,10 +33,10 @@ struct Served {
     readiness: Readiness,
 }
 
-/// Binds the address, and gives the future that serves until it is dropped.
+/// Binds the address, and returns a future that serves requests until it is dropped.
 ///
 /// # Errors
-/// When the address can't be bound.
+/// If the address can't be bound.
 pub async fn serve(
     address: SocketAddr,
     registry: Registry,
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn metrics_and_probes() {
+    async fn server_answers_metrics_health_and_readiness_requests() {
         let registry = Registry::new();
         let counter = prometheus::IntCounter::new("windlass_test_total", "A test.").unwrap();
         registry.register(Box::new(counter.clone())).unwrap();
@@ -111,7 +111,7 @@ mod tests {
             }
         });
 
-        // The address in use is only known to the caller that chose it; a free port is found by asking for one.
+        // `serve` doesn't return the address that it has bound, so find a free port first.
         let address = TcpListener::bind("127.0.0.1:0")
             .await
             .unwrap()

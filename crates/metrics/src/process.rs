@@ -1,6 +1,5 @@
-//! What the process itself uses, under the names that every Prometheus client gives it. Read from `/proc`
-//! by hand: the client's own feature brings a crate for all of procfs along. Elsewhere than on Linux there
-//! is nothing to read, and the series are absent.
+//! The standard Prometheus process metrics. They are read directly from `/proc`, because the client's `process` feature
+//! depends on the large `procfs` crate. On systems other than Linux, the series are absent.
 
 use std::path::{Path, PathBuf};
 
@@ -8,13 +7,13 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Counter, Gauge, Registry};
 
-/// Ticks per second in which the kernel tells of CPU time: fixed, whatever its own timer does.
+/// Ticks per second of the CPU times in `/proc`. This is fixed, regardless of the kernel's timer frequency.
 const TICKS: f64 = 100.0;
 
-/// Shows memory, CPU time, open files and the start of the process in a registry.
+/// Registers metrics for the memory, CPU time, open files and start time of the process.
 ///
 /// # Errors
-/// When it has metrics of the same names.
+/// If the registry already has metrics with these names.
 pub fn process(registry: &Registry) -> Result<(), prometheus::Error> {
     registry.register(Box::new(Process::new(PathBuf::from("/proc"))?))
 }
@@ -55,7 +54,8 @@ impl Process {
     }
 }
 
-/// CPU time, and start since boot, in seconds. The name of the program, in parentheses, may hold anything.
+/// The CPU time, and the start time since boot, in seconds. The program name, in parentheses, may contain any
+/// character.
 fn times(stat: &str) -> Option<(f64, f64)> {
     let (_, rest) = stat.rsplit_once(')')?;
     let fields: Vec<&str> = rest.split_whitespace().collect();
@@ -64,7 +64,7 @@ fn times(stat: &str) -> Option<(f64, f64)> {
     Some(((field(14)? + field(15)?) / TICKS, field(22)? / TICKS))
 }
 
-/// The number after a word at the beginning of a line.
+/// The number on the line that starts with `word`.
 fn field(file: &Path, word: &str) -> Option<f64> {
     let text = std::fs::read_to_string(file).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix(word))?;
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_process_uses_something() {
+    fn process_metrics_have_plausible_values() {
         let registry = Registry::new();
         process(&registry).unwrap();
         let value = |name: &str| {
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_may_be_called_anything() {
+    fn stat_parsing_allows_parentheses_in_the_program_name() {
         let stat = "7 (a) b (c) R 1 2 3 4 5 6 7 8 9 10 150 50 13 14 15 16 17 18 4200 20";
         assert_eq!(times(stat), Some((2.0, 42.0)));
         assert_eq!(times("7 (a) R 1"), None);

@@ -57,7 +57,7 @@ impl Content {
         position
     }
 
-    /// Something about each object with a value of an index.
+    /// Maps each object that has a value in an index.
     pub(super) fn by_index<T>(
         &self,
         index: &'static str,

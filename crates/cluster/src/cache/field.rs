@@ -41,7 +41,7 @@ pub(super) fn unreadable(text: &str, error: &serde_json::Error) -> String {
     written(&path)
 }
 
-/// Including its quotes, or up to the end of the text.
+/// The length of a JSON string including its quotes, or up to the end of the text if it is unterminated.
 fn length_of_string(text: &[u8]) -> usize {
     let mut is_escaped = false;
     let end = text.iter().skip(1).position(|byte| {
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_field_is_named_wherever_it_is() {
+    fn unreadable_field_is_named_by_its_full_path() {
         for (text, field) in [
             (r#"{"a": {"k": [1, 2], "l": [1, 2, "3"]}}"#, "a.l[2]"),
             (r#"{"a": {"k": [1, 300]}}"#, "a.k[1]"),

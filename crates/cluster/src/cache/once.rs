@@ -15,9 +15,9 @@ use crate::error::ApiError;
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Found<K> {
-    /// Those that can be read, in the server's order.
+    /// The objects that can be read, in the server's order.
     pub objects: Vec<K>,
-    /// The others. They exist, so don't treat them as absent.
+    /// The objects that can't be read. They exist, so don't treat them as absent.
     pub unreadable: Vec<Unreadable>,
 }
 

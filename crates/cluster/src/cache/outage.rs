@@ -1,4 +1,4 @@
-//! How long a server has been away, and when to ask it again.
+//! How long a server has been down, and when to retry.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ const JITTER: f64 = 0.3;
 /// A restore includes a start of the API server, which takes longer than this.
 const RESTORED: Duration = Duration::from_secs(1);
 
-/// See the module.
+/// Tracks the length of an outage, which determines the delay before the next attempt.
 #[derive(Default)]
 pub(super) struct Outage {
     since: Option<Instant>,
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_with_the_outage() {
+    fn retry_delay_grows_with_the_outage() {
         for (so_far, expected) in [
             (0, 500),
             (1, 500),

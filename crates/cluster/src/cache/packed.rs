@@ -30,8 +30,8 @@ impl Drop for Template {
     }
 }
 
-/// A text. Each edit is three numbers and some bytes: how many bytes of the template to keep, how many to skip, and how
-/// many follow.
+/// A text, stored as edits of a template. Each edit is three numbers and some bytes: how many bytes of the template to
+/// keep, how many to skip, and how many follow.
 pub(super) struct Packed {
     template: Arc<Template>,
     edits: Box<[u8]>,
@@ -86,7 +86,7 @@ fn numbers(edits: &[u8]) -> Option<([usize; 3], &[u8])> {
     ))
 }
 
-/// None if a text is too long for the numbers.
+/// The edits that turn `template` into `text`; none if a length is too large to encode.
 fn edits(mut template: &[u8], mut text: &[u8]) -> Option<Vec<u8>> {
     let piece = |rest: &[u8]| {
         rest.iter()

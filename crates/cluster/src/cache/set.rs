@@ -18,7 +18,7 @@ struct Entry {
     is_required: bool,
 }
 
-/// See the module. Clones share the set.
+/// Caches that are awaited, reported and stopped together. Clones share the set.
 #[derive(Clone, Default)]
 pub struct CacheSet {
     entries: Arc<Mutex<Vec<Entry>>>,
@@ -107,7 +107,7 @@ mod tests {
     use crate::error::ApiError;
 
     #[test]
-    fn reports_all_caches_and_waits_for_the_required_ones() {
+    fn cache_set_reports_all_caches_but_waits_only_for_required_ones() {
         let cache = || Cache::<Secret>::detached("test", CacheOptions::default());
         let set = CacheSet::default();
         let (first, second) = (set.add("first", cache()), set.add("second", cache()));

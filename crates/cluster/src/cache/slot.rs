@@ -25,7 +25,7 @@ static DECODED: LazyLock<usize> = LazyLock::new(|| {
         .and_then(|number| number.parse().ok())
         .unwrap_or(8_192)
 });
-/// Those objects, the oldest first.
+/// The decoded objects that can be packed, oldest first.
 static RECENT: Mutex<VecDeque<Weak<Slot>>> = Mutex::new(VecDeque::new());
 
 /// Which objects of a kind are similar, and so are packed together.
@@ -75,7 +75,7 @@ impl Codec {
     }
 }
 
-/// What tells the states of objects apart.
+/// Identifies a state of an object.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct State<'a> {
     pub(super) uid: Option<&'a str>,
@@ -96,7 +96,7 @@ impl<'a> State<'a> {
     }
 }
 
-/// See the module. Everything that the store needs is available without decoding.
+/// One state of an object, decoded or packed. Everything that the store needs is available without decoding.
 pub(super) struct Slot {
     uid: Option<Box<str>>,
     resource_version: Option<Box<str>>,
@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_objects_are_packed_and_read_back_the_same() {
+    fn old_objects_are_packed_and_read_back_unchanged() {
         let object = |number: usize| -> DynamicObject {
             let object = json!({"apiVersion": "v1", "kind": "ConfigMap",
                 "metadata": {"name": "a", "uid": number.to_string(), "creationTimestamp": "2026-01-01T00:00:00Z"},

@@ -277,7 +277,7 @@ fn bare(text: &str) -> Result<Bare, ApiError> {
     serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
 }
 
-/// It is an error only if not even the object's identity can be read.
+/// Decodes an object. This fails only if not even the object's identity can be read.
 fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
     let error = match kind.decode(text) {
         Ok(object) => return Ok(Sent::Object(object)),
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cant_be_read_is_named_without_what_it_holds() {
+    fn decode_error_names_the_field_but_hides_its_content() {
         for (spec, error) in [
             (
                 json!({"word": "New"}),
@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_is_read_in_any_form() {
+    fn watch_event_is_decoded_regardless_of_its_json_layout() {
         let object = r#"{"metadata":{"name":"a"},"spec":{}}"#;
         for line in [
             format!(r#"{{"type":"ADDED","object":{object}}}"#),
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_has_no_metadata_is_an_error_of_the_answer() {
+    fn invalid_metadata_is_an_error_that_hides_the_content() {
         let error = read::<Sample>("{\"metadata\": \"hunter2\"}", &of("samples")).err();
         assert!(!error.unwrap().message().contains("hunter2"));
     }

@@ -1,10 +1,10 @@
 //! The content of a cache: existing and deleted objects, and the changes by a list. No locks, no watch.
 //!
 //! Versions: the resourceVersions of one kind on one server are increasing numbers, and a deletion has one, too
-//! (KEP-5504). They order the events of a watch and the answers to own writes. A list is different. It is a
+//! (KEP-5504). They order the events of a watch and the responses to our writes. A list is different. It is a
 //! consistent read, so it overrides everything that was known before it started, whatever the numbers are (a server
-//! that was restored from a backup continues with lower ones). For this reason there is an *epoch*, the number of
-//! lists started so far. An own write that was added in the current epoch may be newer than the list.
+//! that was restored from a backup continues with lower ones). For this reason there is an *epoch*, the number of lists
+//! started so far. A write of ours that was added in the current epoch may be newer than the list.
 //!
 //! For an object that can't be read, its metadata is stored next to its last readable state. A newer state replaces
 //! both.
@@ -28,7 +28,7 @@ const MAX_TOMBSTONES: usize = 4096;
 pub(super) enum Source {
     /// The watch.
     Watch,
-    /// The answer to an own write.
+    /// The response to one of our writes.
     Own,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Delta {
 /// One row of a list; no object if the cache already had exactly this state when the row arrived.
 pub(super) type Listed = (ObjectKey, Option<Arc<Slot>>);
 
-/// The changes by a list.
+/// The changes that a list causes.
 pub(super) struct ListOutcome {
     pub(super) changes: Vec<Delta>,
     /// Objects that the list lacks, and that this process wrote during the list. They may have been created after it
@@ -52,7 +52,7 @@ pub(super) struct ListOutcome {
     pub(super) newly_unreadable: Vec<Unreadable>,
 }
 
-/// See the module.
+/// The objects of a cache, with their indexes and tombstones.
 pub(super) struct Store {
     objects: BTreeMap<Arc<ObjectKey>, Entry>,
     kind: Arc<dyn Kind>,
@@ -92,7 +92,7 @@ impl Keys {
         }
     }
 
-    /// Whether none is left.
+    /// Removes a key, and returns whether none is left.
     fn remove(&mut self, key: &ObjectKey) -> bool {
         match self {
             Self::One(known) => **known == *key,
@@ -106,7 +106,7 @@ impl Keys {
 
 struct Entry {
     object: Arc<Slot>,
-    /// The epoch in which an own write was added that the watch has not reported yet.
+    /// The epoch in which we added a write that the watch has not reported yet.
     pending: Option<u64>,
 }
 
@@ -222,7 +222,7 @@ impl Store {
         true
     }
 
-    /// Whether one of these objects exists only because of an own write.
+    /// Whether one of these objects is known only from a write of ours.
     pub(super) fn any_pending(&self, keys: &[ObjectKey]) -> bool {
         keys.iter().any(|key| {
             self.objects
@@ -284,12 +284,12 @@ impl Store {
         self.drop_entry(key)
     }
 
-    /// A list starts. It overrides everything that is known now.
+    /// Starts a list, which overrides everything that is known now.
     pub(super) fn begin_list(&mut self) {
         self.epoch += 1;
     }
 
-    /// Replaces the content with a complete list, except for own writes after its start.
+    /// Replaces the content with a complete list, but keeps our writes from after its start.
     pub(super) fn finish_list(
         &mut self,
         listed: Vec<Listed>,

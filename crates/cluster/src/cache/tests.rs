@@ -3,7 +3,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use parking_lot::Mutex;
 use serde_json::json;
 
-/// What the feed does with the events of a watch.
+/// Applies watch events as the feed does.
 impl Cache<ConfigMap> {
     fn watched(&self, object: ConfigMap) {
         self.content
@@ -97,7 +97,7 @@ fn key(name: &str) -> ObjectKey {
 }
 
 #[test]
-fn a_list_replaces_what_was_there_and_tells_only_real_changes() {
+fn list_replaces_the_content_and_reports_only_differences() {
     let f = Fixture::new();
     assert!(!f.cache.is_synced());
     f.list(
@@ -122,7 +122,7 @@ fn a_list_replaces_what_was_there_and_tells_only_real_changes() {
 }
 
 #[test]
-fn whoever_is_told_of_a_list_sees_all_of_it() {
+fn change_callback_sees_the_complete_list() {
     let seen = Arc::<Mutex<Vec<usize>>>::default();
     let cell = Arc::<Mutex<Option<Cache<ConfigMap>>>>::default();
     let (told, reader) = (Arc::clone(&seen), Arc::clone(&cell));
@@ -142,7 +142,7 @@ fn whoever_is_told_of_a_list_sees_all_of_it() {
 }
 
 #[test]
-fn indexes_follow_changes() {
+fn indexes_are_updated_when_objects_change() {
     let f = Fixture::new();
     f.cache.watched(object("a", "1", 1, "x"));
     assert_eq!(f.cache.by_index("team", "x").len(), 1);
@@ -155,7 +155,7 @@ fn indexes_follow_changes() {
 }
 
 #[test]
-fn own_writes_are_seen_at_once_and_the_echo_is_no_change() {
+fn own_write_is_visible_at_once_and_reported_only_once() {
     let f = Fixture::new();
     f.cache.observe(object("a", "1", 7, "x"));
     f.cache.watched(object("a", "1", 6, "old"));
@@ -165,7 +165,7 @@ fn own_writes_are_seen_at_once_and_the_echo_is_no_change() {
 }
 
 #[test]
-fn an_answer_that_comes_after_the_deletion_brings_nothing_back() {
+fn late_write_response_does_not_restore_a_deleted_object() {
     let f = Fixture::new();
     f.cache.watched(object("a", "1", 1, "x"));
     f.cache.watched_deletion(&object("a", "1", 5, "x"));
@@ -186,20 +186,20 @@ fn an_answer_that_comes_after_the_deletion_brings_nothing_back() {
 }
 
 #[test]
-fn what_left_a_selectors_view_may_return() {
+fn object_that_matches_the_selector_again_is_added_back() {
     let f = Fixture::new();
     f.cache.watched(object("a", "1", 1, "x"));
     f.cache.watched_deletion(&object("a", "1", 5, "x"));
     f.cache.watched(object("a", "1", 8, "x"));
     assert_eq!(f.names(), ["a1"]);
-    // Somebody removed it from the view at 9, and this process put it back at 10, so the deletion is older.
+    // Another client moved it out of the selector at version 9, and we moved it back at 10, so the deletion is stale.
     f.cache.observe(object("a", "1", 10, "x"));
     f.cache.watched_deletion(&object("a", "1", 9, "x"));
     assert_eq!(f.names(), ["a1"]);
 }
 
 #[test]
-fn a_last_finalizer_removed_is_the_end() {
+fn removing_the_last_finalizer_removes_the_object() {
     let f = Fixture::new();
     let mut last = object("a", "1", 2, "x");
     last.metadata.deletion_timestamp =
@@ -228,7 +228,7 @@ fn a_last_finalizer_removed_is_the_end() {
 }
 
 #[test]
-fn a_deletion_of_our_own_counts_at_once_unless_the_watch_knows_better() {
+fn own_deletion_applies_until_the_watch_shows_a_newer_version() {
     let f = Fixture::new();
     f.cache.watched(object("a", "1", 1, "x"));
     f.cache.observe_deleted(&object("a", "1", 1, "x"));
@@ -262,7 +262,7 @@ fn a_list_that_began_before_our_write_does_not_undo_it() {
 }
 
 #[test]
-fn a_list_that_began_after_our_write_is_the_truth() {
+fn a_list_that_began_after_our_write_overrides_it() {
     let f = Fixture::new();
     f.cache.observe(object("b", "2", 9, "x"));
     assert!(f.list(vec![object("a", "1", 1, "x")], |_| ()).is_empty());
@@ -276,7 +276,7 @@ fn a_list_that_began_after_our_write_is_the_truth() {
 }
 
 #[test]
-fn a_list_with_something_newer_decides_about_our_write() {
+fn list_with_a_newer_version_overrides_our_concurrent_write() {
     let f = Fixture::new();
     let doubtful = f.list(vec![object("a", "1", 20, "x")], |cache| {
         cache.observe(object("b", "2", 9, "x"));
@@ -289,7 +289,7 @@ fn a_list_with_something_newer_decides_about_our_write() {
 }
 
 #[test]
-fn our_deletion_during_a_list_is_not_undone_by_it() {
+fn list_does_not_undo_our_concurrent_deletion() {
     let f = Fixture::new();
     f.list(
         vec![object("a", "1", 1, "x"), object("b", "2", 2, "x")],
@@ -305,7 +305,7 @@ fn our_deletion_during_a_list_is_not_undone_by_it() {
 }
 
 #[test]
-fn a_server_restored_from_a_backup_is_believed() {
+fn list_from_a_restored_server_replaces_newer_cached_versions() {
     let f = Fixture::new();
     f.list(
         vec![object("a", "1", 100, "x"), object("b", "2", 101, "x")],
@@ -324,7 +324,7 @@ fn a_server_restored_from_a_backup_is_believed() {
 }
 
 #[test]
-fn graves_are_bounded() {
+fn only_the_latest_tombstones_are_kept() {
     let f = Fixture::new();
     for n in 0..10_000 {
         f.cache

@@ -36,9 +36,9 @@ const PING_TIMEOUT: Duration = Duration::from_secs(15);
 const SETTINGS_CHECK: Duration = Duration::from_millis(16);
 /// So large that a stream which nobody reads does not stop the others.
 const CONNECTION_WINDOW: u32 = 1 << 30;
-/// If a request is given up after this long, and the connection has answered nothing meanwhile, it may be dead.
+/// If a request is cancelled after this long, and the connection was silent the whole time, it may be dead.
 const SUSPECT: Duration = Duration::from_secs(1);
-/// How often a request is sent if connections close under it.
+/// Maximum attempts for a request whose connection closes.
 const ATTEMPTS: usize = 3;
 
 pub(super) trait Stream: Read + Write + Send + Unpin {}
@@ -47,7 +47,7 @@ impl<T: Read + Write + Send + Unpin> Stream for T {}
 /// A new stream to the server; none if the server has chosen HTTP/1.1.
 pub(super) type Dialed = Result<Option<Box<dyn Stream>>, BoxError>;
 type Dial = Box<dyn Fn() -> BoxFuture<'static, Dialed> + Send + Sync>;
-/// Ends with whether the server speaks HTTP/2.
+/// An attempt to connect. It returns whether the server speaks HTTP/2.
 type Opening = BoxFuture<'static, Result<bool, String>>;
 
 /// The result of [`Pool::send`].
@@ -119,7 +119,7 @@ impl Pool {
         }
     }
 
-    /// A connection, and a place for a stream on it; none if the server speaks only HTTP/1.1.
+    /// Reserves a stream on a connection; none if the server speaks only HTTP/1.1.
     async fn reserve(self: &Arc<Self>) -> Result<Option<(Arc<Connection>, Arc<()>)>, BoxError> {
         let mut closed = 0;
         while !self.is_unsupported.load(Relaxed) {
@@ -217,7 +217,7 @@ impl Connection {
     }
 }
 
-/// Retires a connection if a request is given up during its silence. A lease can't wait for the ping's timeout.
+/// Retires a silent connection if a request on it is cancelled. A lease renewal can't wait for the ping's timeout.
 struct Waiting<'a> {
     connection: &'a Connection,
     answers: usize,
@@ -266,7 +266,7 @@ fn is_unprocessed(error: &hyper::Error) -> bool {
         })
 }
 
-/// A body that keeps its place on the connection until it is dropped.
+/// A body that keeps its stream reserved until it is dropped.
 fn holding(body: Incoming, stream: Arc<()>) -> Box<DynBody> {
     Box::new(body.map_err(move |error| {
         let _held = &stream;

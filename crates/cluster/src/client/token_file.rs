@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_trimmed() {
+    fn token_is_trimmed_and_must_be_one_line() {
         for (content, expected) in [
             ("word", Ok("Bearer word")),
             ("word\n", Ok("Bearer word")),
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_new_token_is_used_and_a_deleted_one_is_kept() {
+    async fn token_is_reloaded_and_kept_if_its_file_is_deleted() {
         let token = TokenFile::open(file("rotated-token", "first\n")).unwrap();
         let path = file("rotated-token", "second\n");
         assert_eq!(token.header(), "Bearer first");

@@ -16,11 +16,11 @@ use crate::clock::Instant;
 /// The same event within this time of the last one is a repetition.
 pub const SERIES: Duration = Duration::from_secs(6 * 60);
 
-/// Number of events about one object at once.
+/// Burst size for events about one object.
 const OBJECT_BURST: f64 = 20.0;
 /// Events per second about one object.
 const OBJECT_RATE: f64 = 0.1;
-/// Number of events of the process at once, and per second.
+/// Burst size and events per second for the whole process.
 const PROCESS_RATE: f64 = 50.0;
 /// How often outdated data is removed, in number of events.
 const SWEEP: u32 = 512;
@@ -79,7 +79,7 @@ struct Series {
     last: Instant,
 }
 
-/// Tokens that are added over time.
+/// A token bucket.
 struct Bucket {
     tokens: f64,
     at: Instant,
@@ -93,7 +93,7 @@ impl Bucket {
     }
 }
 
-/// See the module. Its size is limited by the process' rate and the time for which data is kept.
+/// The state of the rate limits and series. Its size is bounded by the process's rate and by how long data is kept.
 #[derive(Default)]
 pub(super) struct Limits {
     series: HashMap<Key, Series>,
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_news_is_a_series_until_it_has_been_silent() {
+    fn repeated_events_form_a_series_until_it_expires() {
         let mut limits = Limits::default();
         let start = clock::monotonic();
         let (a, other) = (key("a", "1"), key("a", "2"));
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flapping_object_is_bounded() {
+    fn events_of_a_flapping_object_are_rate_limited() {
         let mut limits = Limits::default();
         let start = clock::monotonic();
         let (mut sent, mut counted, mut last) = (0, 0, 0);
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_fleet_is_bounded_and_forgotten() {
+    fn events_of_a_whole_fleet_use_bounded_memory() {
         let mut limits = Limits::default();
         let start = clock::monotonic();
         let mut first = 0;

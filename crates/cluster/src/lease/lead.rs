@@ -58,7 +58,7 @@ impl Seat {
     }
 }
 
-/// See the module.
+/// Decides whether this process is the leader, with or without an election.
 pub struct Lead {
     seat: Seat,
     election: Option<Election>,
@@ -67,7 +67,7 @@ pub struct Lead {
     _own: Option<watch::Sender<Leadership>>,
 }
 
-// The client lacks these marks, which are a part of the public API.
+// The client doesn't implement these marker traits, but they are part of this type's public API.
 impl std::panic::UnwindSafe for Lead {}
 impl std::panic::RefUnwindSafe for Lead {}
 

@@ -71,7 +71,7 @@ impl Rival {
         }
     }
 
-    /// Waits for the first read. Roles from earlier releases may not allow it; that stops nothing.
+    /// Waits for the first read. RBAC roles from earlier releases may forbid it, which must not block the process.
     async fn first_read(&self, mut failed: impl FnMut(ApiError)) {
         while !self.cache.is_synced() {
             let failure = self.cache.failure();

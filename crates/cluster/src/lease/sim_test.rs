@@ -1,5 +1,5 @@
-//! There are never two leaders: simulates contenders with clocks of different speeds, a server with compare-and-swap,
-//! and a network that delays and loses requests and answers. Real time is in milliseconds.
+//! Checks that there are never two leaders. It simulates contenders with clocks of different speeds, a server with
+//! compare-and-swap, and a network that delays and loses requests and responses. Real time is in milliseconds.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -18,7 +18,7 @@ fn contender(identity: &str) -> Contender {
     }
 }
 
-/// The events for a contender in one run.
+/// The clock and the faults of a contender in one run.
 #[derive(Clone, Debug)]
 struct Life {
     /// The speed of its clock in thousandths.
@@ -59,7 +59,7 @@ struct Weather {
 }
 
 fn weather() -> impl Strategy<Value = Weather> {
-    // Usually good. Sometimes it is so slow that renewals are given up but still executed later.
+    // Usually fast. Sometimes so slow that a renewal times out, but is still executed later.
     let delay = || prop_oneof![8 => 1..50u64, 2 => 50..3_000u64, 1 => 3_000..20_000u64];
     (delay(), delay(), 0..10u8).prop_map(|(there, back, fate)| Weather { there, back, fate })
 }
@@ -76,7 +76,7 @@ type Answer = Result<Option<Lease>, Failed>;
 enum Event {
     /// A contender continues, unless it has received something else in the meantime.
     Wake { who: usize, turn: u64 },
-    /// A request is at the server.
+    /// A request arrives at the server.
     Arrives {
         who: usize,
         turn: u64,
@@ -84,7 +84,7 @@ enum Event {
         request: Request,
         weather: Weather,
     },
-    /// An answer is back.
+    /// A response arrives at the contender.
     Answers {
         who: usize,
         turn: u64,
@@ -113,14 +113,14 @@ struct Sim {
     requests: usize,
     queue: BinaryHeap<Reverse<(u64, usize)>>,
     events: Vec<Event>,
-    /// Who has come to lead, in order.
+    /// The contenders that became the leader, in order.
     leaders: Vec<usize>,
 }
 
 /// From here on, the network works well.
 const CALM: u64 = 100_000;
 const END: u64 = 160_000;
-/// When an attempt is given up: a third of the renew deadline.
+/// The timeout of an attempt: a third of the renew deadline.
 const LIMIT: u64 = 7000 / 3;
 
 impl Sim {
@@ -225,7 +225,7 @@ impl Sim {
         }
     }
 
-    /// An event for a contender, as soon as it runs.
+    /// Delivers an event to a contender, or defers it while the contender is paused.
     fn happens(&mut self, who: usize, event: &Event) {
         let runs = self.running_at(who, self.now);
         if self.nodes[who].over
@@ -356,7 +356,7 @@ proptest! {
     /// A contender starts or continues to see itself as the leader only when an answer arrives, so it is enough to
     /// check then.
     #[test]
-    fn never_two_lead_and_somebody_does_in_the_end(
+    fn election_never_has_two_leaders_and_eventually_has_one(
         lives in prop::collection::vec(life(), 2..=3),
         weather in prop::collection::vec(weather(), 20..60),
     ) {
@@ -370,7 +370,7 @@ proptest! {
 }
 
 #[test]
-fn the_simulation_hands_over() {
+fn second_contender_takes_over_when_the_leader_dies() {
     let life = |dies| Life {
         rate: 1000,
         skew: 0,

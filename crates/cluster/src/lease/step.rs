@@ -67,7 +67,7 @@ struct Seen {
     promised: Duration,
 }
 
-/// The knowledge of a contender.
+/// What a contender knows about the lease.
 #[derive(Clone, Debug)]
 pub struct LeaseState {
     contender: Contender,
@@ -77,7 +77,7 @@ pub struct LeaseState {
     observed_at: Option<Instant>,
     /// The last record. It is kept after the lease is deleted, because the holder may still be the leader.
     seen: Option<Seen>,
-    /// When the last successful own write was sent.
+    /// When our last successful write was sent.
     led: Option<Instant>,
     /// The time in that write.
     renewed: Option<Timestamp>,
@@ -160,7 +160,7 @@ impl LeaseState {
         self.observe(lease, at);
     }
 
-    /// Records a successful own write; this is the new lease. `sent` is a time before the request was sent.
+    /// Records a successful write of ours, which returned `lease`. `sent` is a time before the request was sent.
     pub fn wrote(&mut self, lease: Lease, sent: Instant) {
         self.see(&lease, sent);
         self.renewed = self.seen.as_ref().and_then(|seen| seen.record.renewed);

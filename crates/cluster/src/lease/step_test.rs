@@ -1,4 +1,4 @@
-//! What a contender does, row by row.
+//! Tests the decisions of a contender.
 
 use super::*;
 use crate::clock;
@@ -43,11 +43,11 @@ fn lease(holder: &str, version: &str, promised: i32) -> Lease {
 /// An event for a contender, at a given second.
 #[derive(Clone, Copy)]
 enum On {
-    /// It has read a lease: holder, version, promised seconds.
+    /// It read a lease with this holder, version and duration in seconds.
     Read(&'static str, &'static str, i32),
-    /// It has read one of its own leases from before its last renewal: version.
+    /// It read its own lease from before its last renewal, with this version.
     Earlier(&'static str),
-    /// It has read that there is none.
+    /// It found no lease.
     None,
     /// A write that it sent at that time has succeeded, and has that version.
     Wrote(&'static str),
@@ -103,7 +103,7 @@ fn does(history: &[(f64, On)], at: f64) -> Does {
 }
 
 #[test]
-fn what_is_done_when() {
+fn contender_chooses_its_next_step_from_the_lease_history() {
     use Does::{Create, Look, Replace, StepDown, WaitUntil};
     use On::{None, Outage, Raced, Read, Wrote};
     let theirs = Read("other", "1", 10);
@@ -351,7 +351,7 @@ fn written(state: &LeaseState, now: Instant, at: Timestamp) -> Lease {
 }
 
 #[test]
-fn what_is_written() {
+fn acquiring_renewing_and_releasing_write_the_right_lease_fields() {
     let now = clock::monotonic();
     let mut state = LeaseState::new(contender("me"));
     state.observe(None, now);
@@ -395,7 +395,7 @@ fn what_is_written() {
 }
 
 #[test]
-fn times_that_do_not_go_together_are_refused() {
+fn inconsistent_lease_durations_are_rejected() {
     let timing = |lease, renew, retry| Timing::new(secs(lease), secs(renew), secs(retry));
     assert_eq!(timing(10.0, 7.0, 2.0), Ok(Timing::default()));
     assert!(timing(4.0, 3.0, 1.0).is_ok());

@@ -44,7 +44,7 @@ mod tests {
     use super::with_type;
 
     #[test]
-    fn the_type_is_set_once_and_only_at_the_top() {
+    fn api_version_and_kind_are_set_only_at_the_top_level() {
         let expected = r#"{"apiVersion":"v1","kind":"A","spec":{"kind":"B"}}"#;
         for object in [
             r#"{"spec":{"kind":"B"}}"#,

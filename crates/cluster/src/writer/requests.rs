@@ -14,7 +14,7 @@ use crate::error::ApiError;
 use crate::exchange::{Failure, decode, exchange};
 use crate::failpoint;
 
-/// What every object has.
+/// The part of a response that every object has.
 #[derive(Deserialize)]
 struct Answer {
     #[serde(rename = "metadata")]
@@ -139,7 +139,7 @@ impl Writer {
         subresource: &str,
         body: &Body<'_>,
     ) -> Result<String, ApiError> {
-        // Without it, the server would overwrite any current state.
+        // Without a resourceVersion, the server would overwrite any current state.
         let Some(version) = body.metadata.resource_version.as_deref() else {
             return Err(ApiError::Rejected(
                 "an object is replaced as it was read, with its resourceVersion".to_owned(),

@@ -42,7 +42,7 @@ pub(super) fn version(object: &Value) -> Option<&str> {
     object.pointer("/metadata/resourceVersion")?.as_str()
 }
 
-/// Whether its UID is not that one.
+/// Whether the live object's UID differs from `uid`.
 pub(super) fn is_another(live: &Value, uid: Option<&str>) -> bool {
     let live = live.pointer("/metadata/uid").and_then(Value::as_str);
     live.is_some() && uid.is_some() && live != uid
@@ -60,7 +60,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_the_server_adds_makes_no_difference_and_what_it_lacks_does() {
+    fn live_object_matches_if_it_contains_every_sent_field() {
         let sent = json!({
             "metadata": {"name": "a", "labels": {"x": "1"}, "annotations": {}},
             "spec": {"list": [{"n": 1}], "none": []}, "status": {"phase": "New"},
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn identity() {
+    fn replaced_and_terminating_objects_are_recognized() {
         let live = json!({"metadata": {"uid": "u"}});
         assert!(
             is_another(&live, Some("v"))

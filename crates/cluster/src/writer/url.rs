@@ -66,7 +66,7 @@ mod tests {
     use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 
     #[test]
-    fn paths() {
+    fn object_path_includes_the_namespace_only_if_there_is_one() {
         let path = object::<ConfigMap>(&(), Some("web"), "a").unwrap();
         assert_eq!(path, "/api/v1/namespaces/web/configmaps/a");
         assert_eq!(
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn no_name_reaches_another_object() {
+    fn unsafe_names_are_rejected_or_escaped() {
         for name in ["", ".", "..", "a/status", "../../secrets/b", "a%2Fstatus"] {
             assert!(
                 object::<ConfigMap>(&(), Some("web"), name).is_err(),

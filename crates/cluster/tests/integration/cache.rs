@@ -37,13 +37,13 @@ async fn a_packed_cache_reports_each_object_of_a_paged_list_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_list_comes_in_pages_and_the_watch_goes_on_from_it() {
+async fn watch_starts_at_the_version_of_the_paged_list() {
     let kind = Kind::default();
     for name in ["a", "b", "c", "d", "e"] {
         kind.put(name, name);
     }
     let mut f = Fixture::start(&kind);
-    // Many can wait at the same time, and each is woken.
+    // Several tasks can wait at the same time, and all are woken.
     let waiters: Vec<_> = (0..5)
         .map(|_| {
             let cache = f.cache.clone();
@@ -70,9 +70,8 @@ async fn the_first_list_comes_in_pages_and_the_watch_goes_on_from_it() {
     assert_eq!(kind.state.lock().unwrap().watch_versions, ["5"]);
 }
 
-/// Then its version says nothing.
 #[tokio::test(start_paused = true)]
-async fn our_own_write_is_seen_at_once_and_told_once() {
+async fn watch_event_for_our_own_write_is_not_reported_again() {
     let kind = Kind::default();
     let mut f = Fixture::start(&kind);
     f.cache.wait_synced().await;
@@ -88,7 +87,7 @@ async fn our_own_write_is_seen_at_once_and_told_once() {
     assert!(f.quiet());
 }
 
-/// Lists again, and adds an own write after the list has started and before it is complete.
+/// Forces another list, and adds a write of ours after the list has started and before it is complete.
 async fn write_during_a_list(f: &mut Fixture, ours: ConfigMap) {
     f.watching().await;
     let cache = f.cache.clone();
@@ -105,11 +104,11 @@ fn ours(version: &str) -> ConfigMap {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_list_leaves_in_doubt_is_asked_for_again() {
+async fn own_write_missing_from_list_and_watch_causes_a_relist() {
     let kind = Kind::default();
     let mut f = Fixture::start(&kind);
     f.cache.wait_synced().await;
-    // Somebody deletes it before the list is made, and the watch continues after the deletion.
+    // Another client deletes the object before the list is made, and the watch starts after the deletion.
     write_during_a_list(&mut f, ours("9")).await;
     assert_eq!((f.cache.len(), f.kind.lists()), (1, 2));
     let began = clock::monotonic();
@@ -123,7 +122,7 @@ async fn what_a_list_leaves_in_doubt_is_asked_for_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_watch_shows_after_a_list_is_in_no_doubt() {
+async fn own_write_confirmed_by_the_watch_causes_no_relist() {
     let kind = Kind::default();
     let mut f = Fixture::start(&kind);
     f.cache.wait_synced().await;
@@ -135,7 +134,7 @@ async fn what_the_watch_shows_after_a_list_is_in_no_doubt() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn metadata_only_and_dynamic_caches() {
+async fn cache_supports_metadata_only_and_dynamic_objects() {
     let kind = Kind::default();
     kind.put("a", "a");
     let of = kind.clone();
@@ -181,7 +180,7 @@ async fn metadata_only_and_dynamic_caches() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stopped_cache_asks_for_nothing_and_keeps_what_it_has() {
+async fn stopped_cache_sends_no_requests_and_keeps_its_objects() {
     let kind = Kind::default();
     kind.put("a", "a");
     let f = Fixture::start(&kind);

@@ -10,7 +10,7 @@ use windlass_cluster::{ApiError, clock};
 use crate::common::kind::{Fixture, Kind};
 
 #[tokio::test(start_paused = true)]
-async fn an_expired_watch_lists_again_and_tells_only_what_changed() {
+async fn expired_watch_relists_and_reports_only_changes() {
     let kind = Kind::default();
     for name in ["a", "b", "c"] {
         kind.put(name, name);
@@ -33,7 +33,7 @@ async fn an_expired_watch_lists_again_and_tells_only_what_changed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_breaks_goes_on_where_it_was() {
+async fn broken_watch_resumes_from_its_last_version() {
     let kind = Kind::default();
     kind.put("a", "a");
     let mut f = Fixture::start(&kind);
@@ -51,7 +51,7 @@ async fn a_watch_that_breaks_goes_on_where_it_was() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_ends_in_time_is_followed_by_the_next_one_and_nothing_else() {
+async fn normal_watch_timeout_restarts_the_watch_without_other_requests() {
     let kind = Kind::default();
     kind.put("a", "a");
     let mut f = Fixture::start(&kind);
@@ -69,13 +69,13 @@ async fn a_watch_that_ends_in_time_is_followed_by_the_next_one_and_nothing_else(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_does_not_end_in_time_is_not_trusted() {
+async fn watch_that_outlives_its_timeout_causes_a_relist() {
     let kind = Kind::default();
     kind.put("a", "a");
     let mut f = Fixture::start(&kind);
     f.next().await;
     f.watching().await;
-    // The connection is dead: nothing arrives, not even its end.
+    // The connection is dead: nothing arrives, and it never closes.
     let dead = std::mem::take(&mut kind.state.lock().unwrap().watches);
     kind.put("b", "b");
     let began = clock::monotonic();
@@ -106,14 +106,14 @@ async fn a_server_restored_from_a_backup_is_listed_again() {
     told.sort();
     assert_eq!(told, ["add n/b", "change n/a", "delete n/c"]);
     f.watching().await;
-    // Its version is equal to one from before the restore.
+    // This write reuses a version from before the restore.
     kind.put("d", "d");
     assert_eq!(f.next().await, "add n/d");
     assert_eq!((f.kind.lists(), f.kind.probes()), (2, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restored_server_may_have_passed_the_known_version_when_it_is_back() {
+async fn outage_causes_a_relist_even_if_the_server_version_is_higher() {
     for seconds in [1, 2, 4] {
         let kind = Kind::default();
         kind.put("a", "a");
@@ -140,7 +140,7 @@ async fn a_restored_server_may_have_passed_the_known_version_when_it_is_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outage_is_over_soon_after_its_end() {
+async fn cache_recovers_soon_after_an_outage_ends() {
     for (code, seconds) in [(500, 12), (503, 60), (429, 12)] {
         let kind = Kind::default();
         kind.put("a", "a");
@@ -167,7 +167,7 @@ async fn an_outage_is_over_soon_after_its_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_object_that_cant_be_read_keeps_no_other_one_away() {
+async fn unreadable_object_does_not_affect_other_objects() {
     let kind = Kind::default();
     kind.put("a", "a");
     kind.put_unreadable("b", "b");
@@ -206,7 +206,7 @@ async fn an_object_that_cant_be_read_keeps_no_other_one_away() {
     );
     assert!(f.cache.is_unreadable(&a));
 
-    // Corrected, or deleted.
+    // Fixing or deleting an object clears its error.
     f.watching().await;
     kind.put("a", "a");
     assert_eq!(f.next().await, "change n/a");
@@ -221,7 +221,7 @@ async fn an_object_that_cant_be_read_keeps_no_other_one_away() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_is_refused_as_expired_lists_again() {
+async fn watch_rejected_as_expired_causes_a_relist() {
     let kind = Kind::default();
     kind.put("a", "a");
     let mut f = Fixture::start(&kind);
@@ -236,7 +236,7 @@ async fn a_watch_that_is_refused_as_expired_lists_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_kind_that_may_not_be_listed_is_tried_again_and_says_why() {
+async fn failed_list_is_retried_and_its_error_is_reported() {
     let kind = Kind::default();
     kind.put("a", "a");
     kind.state.lock().unwrap().refuse_lists = vec![
@@ -269,7 +269,7 @@ async fn a_kind_that_may_not_be_listed_is_tried_again_and_says_why() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failing_watch_empties_nothing_and_its_error_does_not_stay_for_ever() {
+async fn failed_watch_keeps_objects_and_clears_its_error_on_recovery() {
     let kind = Kind::default();
     kind.put("a", "a");
     let f = Fixture::start(&kind);

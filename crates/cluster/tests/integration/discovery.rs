@@ -26,11 +26,11 @@ fn groups(items: &Value) -> Reply {
     )
 }
 
-/// A server with Namespaces, with HPAs in two versions, of which the older one has an additional kind, and with
-/// Widgets after they are installed.
+/// A server with Namespaces and two versions of the group `autoscaling`, of which the older one has an additional kind.
+/// It also has Widgets after they are installed.
 struct Server {
     installed: Arc<AtomicBool>,
-    /// The code of all upcoming errors; 0 for none.
+    /// The status code with which all requests fail; 0 for none.
     down: Arc<AtomicU16>,
     discovery: Discovery,
     log: Log,
@@ -86,7 +86,7 @@ fn widget() -> GroupVersionKind {
 }
 
 #[tokio::test(start_paused = true)]
-async fn everything_is_fetched_once() {
+async fn all_kinds_are_fetched_once_until_invalidated() {
     let s = Server::new();
     let (namespace, namespaced) = s
         .discovery
@@ -136,7 +136,7 @@ async fn everything_is_fetched_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unknown_kind_is_looked_for_in_its_group_at_most_every_second() {
+async fn unknown_kind_is_looked_up_at_most_once_per_second() {
     let s = Server::new();
     for _ in 0..5 {
         assert_eq!(s.discovery.resolve(&widget()).await, Ok(None));
@@ -166,7 +166,7 @@ async fn an_unknown_kind_is_looked_for_in_its_group_at_most_every_second() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_is_known_is_no_news() {
+async fn refresh_keeps_the_generation_if_the_kinds_are_unchanged() {
     let s = Server::new();
     assert!(s.discovery.refresh().await, "nothing was known");
     s.discovery.preferred().await.unwrap();
@@ -182,7 +182,7 @@ async fn an_answer_that_is_known_is_no_news() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outage_is_an_error_and_not_an_absence() {
+async fn outage_is_reported_as_an_error_not_a_missing_kind() {
     let s = Server::new();
     s.down.store(503, Ordering::Relaxed);
     let widget = widget();
@@ -204,7 +204,7 @@ async fn an_outage_is_an_error_and_not_an_absence() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_without_aggregated_discovery_is_told_from_an_empty_one() {
+async fn server_without_aggregated_discovery_is_an_error() {
     let (client, _) = common::server(|_| {
         Reply::Json(
             200,
@@ -218,7 +218,7 @@ async fn a_server_without_aggregated_discovery_is_told_from_an_empty_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_server_gives_its_places_back_and_every_request_is_counted() {
+async fn hung_request_frees_its_permit_and_every_request_is_counted() {
     let registry = Registry::new();
     let requests = RequestCounter::new(&registry).unwrap();
     let (service, _) = common::service(|seen| match seen.path.as_str() {
@@ -239,7 +239,7 @@ async fn a_silent_server_gives_its_places_back_and_every_request_is_counted() {
                 .await
         }
     };
-    // The silent request uses the only place for 30 s, not for the hour that its caller would wait.
+    // The silent request holds the only concurrency permit for 30 s, not for the hour that its caller would wait.
     let (silent, fine, broken) = futures::join!(get("silent"), get("fine"), get("broken"));
     assert!(
         silent
@@ -249,7 +249,7 @@ async fn a_silent_server_gives_its_places_back_and_every_request_is_counted() {
     );
     assert!(fine.unwrap().is_some());
     assert!(broken.unwrap_err().message().contains("connection reset"));
-    // Its caller stops waiting first.
+    // Here the caller cancels the request before it times out.
     drop(tokio::time::timeout(Duration::from_secs(1), get("silent")).await);
     let mut codes: Vec<String> = registry.gather()[0]
         .get_metric()
@@ -275,9 +275,9 @@ async fn a_silent_server_gives_its_places_back_and_every_request_is_counted() {
     );
 }
 
-/// A CRD is added while the server is asked for all kinds. The answer may be from before that.
+/// A CRD is added while all kinds are being fetched, so the response may be outdated.
 #[tokio::test(start_paused = true)]
-async fn an_answer_from_before_the_news_is_not_all_there_is() {
+async fn invalidation_during_a_fetch_causes_another_fetch() {
     let slot: Arc<std::sync::Mutex<Option<Discovery>>> = Arc::default();
     let watch = Arc::clone(&slot);
     let (client, log) = common::server(move |seen| {
@@ -300,7 +300,7 @@ async fn an_answer_from_before_the_news_is_not_all_there_is() {
 /// A caller that asks for all kinds gets them, even if others invalidate them repeatedly. If they were unknown for a
 /// moment, existing objects would seem to be missing, and would be deleted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn what_others_forget_is_no_answer() {
+async fn concurrent_invalidation_never_hides_a_kind() {
     let s = Server::new();
     s.installed.store(true, Ordering::Relaxed);
     let asks = |_| {

@@ -51,7 +51,7 @@ impl Server {
                 Some(lease) => Reply::Json(200, lease),
                 None => refusal(404, "NotFound", "leases \"l\" not found"),
             },
-            // There is no right to watch. The election works without it.
+            // Watching is forbidden. The election must work without a watch.
             (&Method::GET, _) => refusal(403, "Forbidden", "no"),
             (&Method::POST, "namespaces") => {
                 self.writes.push("create namespace".into());
@@ -126,7 +126,7 @@ fn config_map() -> ConfigMap {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_one_leads_at_once_and_the_next_one_when_it_gives_the_lease_back() {
+async fn standby_takes_over_soon_after_the_leader_releases_the_lease() {
     let (client, server) = server();
     let began = clock::monotonic();
     let first = start(&client, "a");
@@ -168,7 +168,7 @@ async fn stands_by(election: &Election) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_cut_off_is_replaced_when_the_lease_is_over() {
+async fn disconnected_leader_is_replaced_when_the_lease_expires() {
     let (client, server) = server();
     let is_cut_off = Arc::new(AtomicBool::new(false));
     let (cut_off, shared) = (Arc::clone(&is_cut_off), Arc::clone(&server));
@@ -182,7 +182,7 @@ async fn a_leader_that_is_cut_off_is_replaced_when_the_lease_is_over() {
     clock::sleep(Duration::from_secs(31)).await;
     is_cut_off.store(true, Ordering::SeqCst);
     let silent = clock::monotonic();
-    // It notices that before another process could take the lease.
+    // The leader stops acting before another process can take the lease.
     stands_by(&first).await;
     assert!(clock::monotonic() - silent <= Duration::from_secs(7));
     let writer = Writer::new(client.clone(), "windlass").with_gate(first.gate());
@@ -203,7 +203,7 @@ async fn a_leader_that_is_cut_off_is_replaced_when_the_lease_is_over() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_goes_on_after_an_outage_that_nobody_else_has_led_in() {
+async fn leader_resumes_after_an_outage_if_nobody_took_over() {
     let (client, server) = server();
     let leader = start(&client, "a");
     leads(&leader).await;
@@ -225,7 +225,7 @@ async fn a_leader_goes_on_after_an_outage_that_nobody_else_has_led_in() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lost_answers_and_a_deleted_lease_do_not_end_a_leader() {
+async fn leader_survives_lost_responses_and_a_deleted_lease() {
     let (client, server) = server();
     server.lock().unwrap().loses = 1;
     let leader = start(&client, "a");
@@ -250,7 +250,7 @@ async fn lost_answers_and_a_deleted_lease_do_not_end_a_leader() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_ends_before_it_leads_leaves_nothing_behind() {
+async fn contender_that_stops_before_it_is_ready_writes_nothing() {
     let (client, server) = server();
     let contender = Contender {
         namespace: "n".into(),

@@ -1,4 +1,4 @@
-//! Tests an API server behind a proxy with tunnels.
+//! Tests connecting to an API server through a proxy with CONNECT.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::sync::{Arc, Mutex};
@@ -68,7 +68,7 @@ async fn server() -> String {
 #[tokio::test]
 async fn the_kubeconfigs_proxy_is_used_with_its_credentials() {
     clock::install_crypto();
-    // robot:ses@me
+    // Base64 of `robot:ses@me`.
     let (proxy, asked) = proxy("cm9ib3Q6c2VzQG1l").await;
     let server = server().await;
     let list = async |user: &str| {

@@ -1,4 +1,4 @@
-//! Tests what a client makes of the header `Retry-After`, with a server on a loopback address.
+//! Tests how a client handles the header `Retry-After`, with a server on a loopback address.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::time::Duration;
@@ -30,7 +30,7 @@ async fn error_of(code: u16, header: &'static str, body: &'static str) -> ApiErr
 }
 
 #[tokio::test]
-async fn an_error_has_the_pause_of_the_header() {
+async fn error_carries_the_delay_from_the_retry_after_header() {
     let status = r#"{"kind": "Status", "code": 429, "message": "wait"}"#;
     for (code, header, body, seconds) in [
         (429, "8", "wait\n", Some(8)),

@@ -37,7 +37,7 @@ fn config_maps() -> ApiResource {
 }
 
 #[tokio::test]
-async fn what_is_sent() {
+async fn each_write_sends_the_expected_http_request() {
     let (writer, log) = writer(|seen| {
         Reply::Json(
             200,
@@ -112,7 +112,7 @@ async fn what_is_sent() {
 }
 
 #[tokio::test]
-async fn refusals_keep_their_class_and_cost_one_request() {
+async fn rejected_write_is_classified_and_not_retried() {
     type Row = (u16, &'static str, fn(String) -> ApiError);
     let rows: [Row; 7] = [
         (404, "NotFound", ApiError::NotFound),
@@ -151,7 +151,7 @@ async fn retry_after_is_read_from_the_header() {
     );
 }
 
-/// Answers writes by `write`, and reads by `read`.
+/// A writer whose server answers writes with `write`, and reads with `read`.
 fn lossy(
     write: impl Fn() -> Reply + Send + Sync + 'static,
     read: impl Fn() -> Reply + Send + Sync + 'static,
@@ -182,7 +182,7 @@ fn ways_to_lose() -> Vec<fn() -> Reply> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_create_without_an_answer_is_settled_by_a_read() {
+async fn lost_create_response_is_resolved_by_reading_the_object() {
     for lose in ways_to_lose() {
         let create = |read: fn() -> Reply| async move {
             let (writer, log) = lossy(lose, read);
@@ -212,7 +212,7 @@ async fn a_create_without_an_answer_is_settled_by_a_read() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replace_without_an_answer_is_settled_by_a_read() {
+async fn lost_replace_response_is_resolved_by_reading_the_object() {
     for lose in ways_to_lose() {
         let replace = |read: fn() -> Reply| async move {
             let (writer, log) = lossy(lose, read);
@@ -242,7 +242,7 @@ async fn a_replace_without_an_answer_is_settled_by_a_read() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_delete_without_an_answer_is_settled_by_a_read() {
+async fn lost_delete_response_is_resolved_by_reading_the_object() {
     fn with(field: &str, value: &str) -> Reply {
         let mut object = stored();
         object["metadata"][field] = value.into();
@@ -268,7 +268,7 @@ async fn a_delete_without_an_answer_is_settled_by_a_read() {
 }
 
 #[tokio::test]
-async fn deleting_what_is_gone_or_replaced_is_success() {
+async fn deleting_a_missing_or_replaced_object_succeeds() {
     let delete = |write: fn() -> Reply, read: fn() -> Reply| async move {
         let (writer, _) = lossy(write, read);
         writer.delete::<ConfigMap>(&decode(stored())).await
@@ -292,7 +292,7 @@ async fn deleting_what_is_gone_or_replaced_is_success() {
 }
 
 #[tokio::test]
-async fn an_object_that_was_not_read_is_not_replaced() {
+async fn replace_without_a_resource_version_is_rejected() {
     let (writer, log) = writer(|_| Reply::Json(200, stored()));
     assert!(matches!(
         writer.replace::<ConfigMap>(&decode(sent())).await,
@@ -302,7 +302,7 @@ async fn an_object_that_was_not_read_is_not_replaced() {
 }
 
 #[tokio::test]
-async fn no_name_means_no_request() {
+async fn empty_or_unsafe_name_is_rejected_without_a_request() {
     let (writer, log) = writer(|_| Reply::Json(200, stored()));
     let outcome = writer
         .delete_dyn(&config_maps(), Some("n"), "", None, Propagation::Background)
@@ -325,7 +325,7 @@ async fn no_name_means_no_request() {
 }
 
 #[tokio::test]
-async fn a_json_patch_that_does_not_fit_is_a_conflict_and_an_invalid_result_is_not() {
+async fn failed_json_patch_is_a_conflict_but_failed_validation_is_not() {
     let patch: json_patch::Patch = decode(json!([{"op": "test", "path": "/data/k", "value": "w"}]));
     let answer = |details: Value| {
         let patch = patch.clone();
@@ -351,7 +351,7 @@ async fn a_json_patch_that_does_not_fit_is_a_conflict_and_an_invalid_result_is_n
 }
 
 #[tokio::test]
-async fn reads() {
+async fn get_returns_none_for_not_found_and_fails_on_forbidden() {
     let (writer, _) = writer(|seen| match seen.path.as_str() {
         "/api/v1/namespaces/n/configmaps/a" => Reply::Json(200, stored()),
         "/api/v1/namespaces/n/configmaps/b" => refusal(404, "NotFound", "no"),

@@ -79,7 +79,7 @@ async fn parallel_watches_share_a_connection_until_it_is_full() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_servers_limit_for_streams_applies() {
+async fn pool_respects_the_servers_stream_limit() {
     let (server, pool) = Server::with_streams(5);
     let _open = timeout(SUSPECT, join_all((0..11).map(|_| watch(&pool))))
         .await
@@ -98,7 +98,7 @@ async fn a_finished_request_frees_its_stream() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_watch_lasts_and_a_silent_one_fails_within_45_seconds() {
+async fn idle_watch_stays_open_but_dead_connection_fails_within_45_seconds() {
     let (server, pool) = Server::with_streams(100);
     let mut events = watch(&pool).await;
     assert!(
@@ -126,7 +126,7 @@ async fn a_request_after_a_timeout_uses_a_new_connection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_is_repeated_if_the_connection_closes_under_it() {
+async fn read_is_retried_if_its_connection_closes() {
     let (server, pool) = Server::with_streams(100);
     watch(&pool).await;
     server.cut.notify_waiters();
@@ -153,7 +153,7 @@ async fn waiting_requests_share_a_failed_attempt_to_connect() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_without_http2_is_asked_once() {
+async fn missing_http2_support_is_remembered() {
     let attempts = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&attempts);
     let pool = Pool::new(Box::new(move || {

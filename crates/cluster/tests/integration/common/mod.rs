@@ -32,15 +32,15 @@ impl Seen {
 
 /// What the server does.
 pub enum Reply {
-    /// Answers.
+    /// Responds with JSON.
     Json(u16, Value),
-    /// Answers with a header and a text.
+    /// Responds with a header and a text.
     Text(u16, &'static str, &'static str, String),
-    /// Answers line by line, as they come.
+    /// Streams the lines as they arrive.
     Stream(Lines),
-    /// Never answers.
+    /// Never responds.
     Silence,
-    /// Breaks the connection off.
+    /// Resets the connection.
     Break,
 }
 
@@ -64,7 +64,7 @@ pub fn server(handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static) -> (Clie
 pub type FakeService =
     tower::util::BoxCloneService<Request<Body>, Response<axum::body::Body>, io::Error>;
 
-/// The server as a service, to put layers around.
+/// Like `server`, but returns a service that can be wrapped in layers.
 pub fn service(handler: impl Fn(&Seen) -> Reply + Send + Sync + 'static) -> (FakeService, Log) {
     let log = Log::default();
     let handler = Arc::new(handler);
