@@ -1,4 +1,4 @@
-//! A whole operator: a Site is a page with a greeting, served by so many replicas.
+//! A whole operator: a Site is a page with a greeting, served by a number of replicas.
 
 use kube::CustomResourceExt;
 use kube_derive::CustomResource;

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rungs() {
+    fn polling_delay_grows_in_steps_and_resets_on_a_new_activity() {
         let mut backoff = Backoff::default();
         let waits: Vec<u128> = (0..60)
             .map(|_| backoff.next(Reason::Processing, false).as_millis())

@@ -120,9 +120,9 @@ mod tests {
         of_component(&inputs).to_string()
     }
 
-    /// Digests are kept in statuses, so these stay the same. All but the last two are of a generator without a version.
+    /// Digests are stored in statuses, so they must not change between releases.
     #[test]
-    fn vectors() {
+    fn component_digest_matches_the_recorded_values() {
         let first = "ed142597d695c5e43caaf4df642ac2ea332da8631c9dca571b4f57df8bf7a45f";
         assert_eq!(digest("s3cr3t", 2, 1, &[], None), first);
         assert_eq!(
@@ -137,7 +137,7 @@ mod tests {
             digest("s3cr3t", 2, 1, &[("note", "x")], None),
             "077400627c370f89a12a672127d80142d40795fe5540e60b89a0263693b9c4a4"
         );
-        // Annotations that are left out change nothing; the renderer's version does.
+        // Ignored annotations don't change the digest; the renderer's version does.
         let noise = [
             ("kubectl.kubernetes.io/last-applied-configuration", "{}"),
             ("kubernetes-fleet.io/spec-hash", "x"),
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn objects() {
+    fn object_digest_follows_the_reconcile_policy() {
         use ReconcilePolicy::{OnObjectChange, OnObjectOrComponentChange, Once};
         let (one, other) = (Digest::of_bytes(b"1"), Digest::of_bytes(b"2"));
         let object = |data: &str, version: &str| json!({"kind": "ConfigMap", "data": {"k": data}, "metadata": {"name": "a", "resourceVersion": version}});
@@ -167,7 +167,7 @@ mod tests {
         assert_eq!(of("x", "1", Once, one), of("y", "2", Once, other));
     }
 
-    /// Any JSON, with the keys of its objects in two orders.
+    /// Generates a JSON value as two texts, with the keys of its objects in opposite orders.
     fn twice() -> impl Strategy<Value = (String, String)> {
         let leaf = prop_oneof![
             any::<i32>().prop_map(|n| (n.to_string(), n.to_string())),
@@ -208,13 +208,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_order_of_keys_does_not_matter((one, two) in twice()) {
+        fn key_order_does_not_change_the_digest((one, two) in twice()) {
             let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap();
             prop_assert_eq!(of_spec(&parse(&one), "a", "r", 1), of_spec(&parse(&two), "a", "r", 1));
         }
 
         #[test]
-        fn any_relevant_change_does((one, _) in twice(), (other, _) in twice(), text in "[a-z]{0,3}", generation in 1_i64..4) {
+        fn relevant_changes_change_the_digest((one, _) in twice(), (other, _) in twice(), text in "[a-z]{0,3}", generation in 1_i64..4) {
             let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap();
             let (one, other) = (parse(&one), parse(&other));
             let digest = of_spec(&one, "a", "r", 1);

@@ -30,7 +30,7 @@ use crate::status::InventoryItem;
 /// Maximum number of concurrent requests per component.
 const CONCURRENCY: usize = 8;
 
-/// See the module.
+/// Applies and removes the objects of all components of one controller.
 pub(crate) struct Engine {
     reconciler: &'static str,
     writer: Writer,

@@ -1,7 +1,8 @@
 //! Brings one object to its desired state. Every operator on this library writes its objects through this module.
 //!
-//! The caller's [`Desired`] has the ownership marks and policies, and asks the table of [`windlass_member::decision`].
-//! This module carries out the answer, and slows down if somebody else keeps changing the object.
+//! The caller's [`Desired`] has the ownership marks and policies, and decides with the table of
+//! [`windlass_member::decision`]. This module carries out the decision, and backs off if somebody else keeps changing
+//! the object.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,7 +89,7 @@ pub(crate) struct Sent {
     pub answer: Result<DynamicObject, Refusal>,
 }
 
-/// See the module.
+/// Writes single objects, and backs off if somebody else keeps changing one.
 pub(crate) struct ObjectWriter {
     writer: Writer,
     applier: Applier,

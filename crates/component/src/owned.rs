@@ -85,7 +85,7 @@ pub struct Incomplete {
     pub retry: Option<Duration>,
 }
 
-/// See the module.
+/// Applies objects that the garbage collector deletes together with their owner.
 pub struct OwnedObjects {
     watches: OwnedWatches,
     objects: ObjectWriter,

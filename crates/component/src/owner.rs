@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whose_an_object_is() {
+    fn owner_is_read_from_the_marks_or_the_controller_reference() {
         let us = Owner::new("demo.example.com", "c1", &ObjectKey::namespaced("n", "a"));
         assert!(us.hash().len() <= 63);
         let meta = |value| serde_json::from_value::<ObjectMeta>(value).unwrap();

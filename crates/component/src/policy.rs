@@ -96,15 +96,15 @@ impl DeletePolicy {
 /// Default policies for the objects of a component. An object's annotations override them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policies {
-    /// See [`AdoptionPolicy`].
+    /// What to do if an object already exists.
     pub adoption: AdoptionPolicy,
-    /// See [`ReconcilePolicy`].
+    /// When an object is applied again.
     pub reconcile: ReconcilePolicy,
-    /// See [`UpdatePolicy`].
+    /// How to update an object.
     pub update: UpdatePolicy,
-    /// See [`DeletePolicy`].
+    /// Whether to delete or orphan an object.
     pub delete: DeletePolicy,
-    /// See [`MissingNamespaces`].
+    /// What to do if an object's namespace does not exist.
     pub missing_namespaces: MissingNamespaces,
     /// Interval at which an unchanged object is applied again.
     pub reapply: Duration,
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn annotations_go_before_settings() {
+    fn annotations_override_the_default_policies() {
         let plain = of(&[]).unwrap();
         assert_eq!(plain.policies, Policies::default());
         assert_eq!((plain.apply_order, plain.delete_order), (0, 0));
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_meaning_is_an_error_that_says_what_may_be() {
+    fn invalid_annotation_error_lists_the_allowed_values() {
         for (name, value, expected) in [
             (
                 "adoption-policy",
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_becomes_of_objects() {
+    fn delete_policy_decides_between_deleting_and_orphaning() {
         use DeletePolicy::{Delete, Orphan, OrphanOnApply, OrphanOnDelete};
         for (policy, surplus, end) in [
             (Delete, true, true),

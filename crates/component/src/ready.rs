@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn rows() {
+    fn crds_api_services_and_jobs_need_more_than_kstatus_current() {
         let conditions = |types: &[&str]| {
             let all: Vec<Value> = types
                 .iter()

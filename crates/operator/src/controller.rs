@@ -26,7 +26,7 @@ use crate::world::World;
 /// Field manager of every write, and name of the lease.
 pub const FIELD_MANAGER: &str = "windlass-operator";
 
-/// See the module. Clones share everything.
+/// Reconciles Runtimes. Clones share their state.
 #[derive(Clone)]
 pub(crate) struct Controller {
     pub(crate) world: World,

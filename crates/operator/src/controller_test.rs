@@ -49,9 +49,9 @@ async fn tells(gate: Gate) -> bool {
     counts.any(|one| one.get_counter().get_value() > 0.0)
 }
 
-/// The Runtime is healthy: another process takes over.
+/// The Runtime itself is healthy, and another process takes over.
 #[tokio::test]
-async fn who_may_not_write_any_more_tells_of_no_failure() {
+async fn former_leader_sends_no_failure_event() {
     assert!(tells(Gate::default()).await);
     assert!(!tells(Gate::closed(Timing::default())).await);
 }

@@ -121,7 +121,7 @@ fn event(
 mod tests {
     use super::*;
 
-    /// V, P, R, D: status and reason.
+    /// The status and reason of ConfigurationValid, Progressing, Ready and Degraded.
     type Set = [(&'static str, &'static str); 4];
 
     fn status_of(set: Set) -> RuntimeStatus {
@@ -200,7 +200,7 @@ mod tests {
     ];
 
     #[test]
-    fn only_what_has_changed_is_news() {
+    fn only_changed_conditions_cause_events() {
         let rows: &[(Option<Set>, Set, &[&str])] = &[
             (None, GOING, &["RuntimeProgressing"]),
             (None, READY, &["RuntimeReady"]),
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn another_message_is_no_news() {
+    fn changed_message_alone_causes_no_event() {
         let old = status_of(LATE);
         let mut new = old.clone();
         for condition in new.conditions.iter_mut().flatten() {
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_that_fails_is_told_of_in_its_own_words() {
+    fn failed_reconcile_causes_a_warning_with_its_error() {
         let told = failure("the server is down");
         assert!(told.is_warning);
         assert_eq!(

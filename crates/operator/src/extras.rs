@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_server_fills_in_is_not_too_much() {
+    fn server_defaults_are_not_forbidden_additions() {
         let mut live = wanted();
         let pod = live.pointer_mut("/spec/template/spec").unwrap();
         for (path, value) in [
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_for_others_to_add_is_found() {
+    fn forbidden_pod_and_container_additions_are_found() {
         let pod = "/spec/template/spec";
         let rows = [
             ("hostNetwork", json!(true), "/hostNetwork"),
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn what_undoes_a_setting_from_beside_it_is_found() {
+    fn nested_fields_that_weaken_a_setting_are_found() {
         let rows = [
             ("/containers/0/securityContext/privileged", json!(true)),
             (
@@ -278,7 +278,7 @@ mod tests {
 
     /// A container's settings override those of its Pod.
     #[test]
-    fn whom_the_pod_runs_as_is_said_of_its_container_too() {
+    fn container_repeats_the_pods_security_context() {
         let wanted = wanted();
         let pod = wanted.pointer("/spec/template/spec").unwrap();
         for field in ["runAsNonRoot", "runAsUser", "runAsGroup", "seccompProfile"] {
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn another_order_of_containers_hides_nothing() {
+    fn additions_are_found_regardless_of_container_order() {
         let mut live = wanted();
         let pod = live.pointer_mut("/spec/template/spec").unwrap();
         let mut own = pod["containers"][0].clone();

@@ -10,7 +10,7 @@ use windlass_status::conditions::{find, is_true, status};
 
 use crate::reasons::Type;
 
-/// See the module. Clones share the numbers.
+/// The counters and gauges. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Metrics {
     runtimes: IntGaugeVec,
@@ -51,7 +51,7 @@ impl Metrics {
         Ok(metrics)
     }
 
-    /// A Runtime has changed.
+    /// Updates the number of Runtimes per state after a change.
     pub(crate) fn changed(
         &self,
         old: Option<&DeserializeGuard<Runtime>>,

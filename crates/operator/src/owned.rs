@@ -58,7 +58,7 @@ pub struct Owner<'a> {
     pub uid: &'a str,
 }
 
-/// See the module.
+/// Decides the action for one object of a Runtime, from its desired and live state.
 #[must_use]
 pub fn decide(
     kind: Kind,
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_as_it_should_be_is_left_and_what_is_not_is_put_right() {
+    fn matching_objects_are_left_alone_and_drifted_ones_are_reapplied() {
         for kind in Kind::ALL {
             assert_eq!(decision(kind, None), Decision::Create);
             let same = live(kind, |_| ());
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_server_drops_is_not_missed() {
+    fn empty_values_dropped_by_the_server_are_not_drift() {
         let runtime: Runtime = serde_json::from_value(json!({
             "apiVersion": "workloads.windlass.dev/v1alpha1", "kind": "Runtime",
             "metadata": {"name": "chat", "namespace": "ai", "uid": "u"},
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_made_is_left_alone_and_it_is_said_whose_it_is() {
+    fn foreign_objects_are_refused_with_a_reason() {
         let refusal =
             |kind, change: &dyn Fn(&mut Value)| match decision(kind, Some(&live(kind, change))) {
                 Decision::Refuse(why) => why,
@@ -418,7 +418,7 @@ mod tests {
         );
     }
 
-    /// An upgrade does not restart existing Pods. They get the new variables with their next change.
+    /// Existing Pods get the new variables with their next change.
     #[test]
     fn an_upgrade_restarts_no_pods() {
         let runtime: Runtime = serde_json::from_value(json!({

@@ -26,7 +26,7 @@ use crate::objects::{Kind, MANAGED_BY, OPERATOR};
 /// A Runtime or its parse error. An invalid Runtime must not hide the others.
 type Guarded = DeserializeGuard<Runtime>;
 
-/// See the module. Clones share everything.
+/// The operator's caches and its queue. Clones share them.
 #[derive(Clone)]
 pub(crate) struct World {
     runtimes: Cache<Guarded>,
@@ -129,7 +129,7 @@ fn needs_reconcile(old: &Guarded, new: &Guarded) -> bool {
     identity(old) != identity(new)
 }
 
-/// The objects of a Runtime have its name.
+/// Queues the Runtime that has the same name as the changed object.
 fn enqueue_owner(queue: Queue<ObjectKey>, runtimes: Cache<Guarded>) -> OnChange<DynamicObject> {
     Arc::new(move |change| {
         if !change.initial && runtimes.get(&change.key).is_some() {
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_new_generation_wakes_a_runtime() {
+    async fn runtime_is_queued_for_spec_changes_but_not_status_changes() {
         let queue = Queue::new();
         let cache = runtimes(&queue);
         for (what, object, expected) in [
@@ -200,7 +200,7 @@ mod tests {
 
     /// The schema of another version may accept values that this version rejects.
     #[tokio::test]
-    async fn one_that_can_not_be_read_hides_no_other() {
+    async fn unreadable_runtime_is_queued_and_counted_in_the_metrics() {
         let queue = Queue::new();
         let metrics = Metrics::new(&prometheus::Registry::new()).unwrap();
         let cache = Cache::detached("runtimes", runtime_options(&queue, &metrics));

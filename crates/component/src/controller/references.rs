@@ -53,7 +53,7 @@ pub type Metadata = PartialObjectMeta<DynamicObject>;
 type Target = (Kind, ObjectKey);
 type Users = Arc<Mutex<HashMap<Target, HashSet<ObjectKey>>>>;
 
-/// See the module.
+/// Watches the ConfigMaps and Secrets that components refer to, and queues those components when they change.
 pub struct ReferenceWatches {
     client: Client,
     namespace: Option<String>,

@@ -7,7 +7,7 @@ use super::*;
 type Names = &'static [&'static str];
 
 #[tokio::test]
-async fn the_server_is_asked_before_one_counts_as_missing() {
+async fn uncached_reference_is_checked_on_the_server() {
     // Columns: referenced, in the cache, on the server; requested, missing.
     let rows: [[Names; 5]; 4] = [
         [&["a", "b"], &["a", "b"], &["a", "b"], &[], &[]],
@@ -32,7 +32,7 @@ async fn the_server_is_asked_before_one_counts_as_missing() {
 }
 
 #[tokio::test]
-async fn what_can_not_be_told_is_no_answer() {
+async fn failed_lookup_is_an_error_not_a_missing_reference() {
     let away = || ApiError::Unauthorized("no".to_owned());
     let missing = find_missing(&["a"], |_| false, |_| async { Err(away()) }).await;
     assert_eq!(missing, Err(away()));
@@ -47,9 +47,9 @@ async fn woken(queue: &Queue<ObjectKey>) -> bool {
     is_woken
 }
 
-/// These changes are visible without the data of a Secret.
+/// The watch sees these changes without reading the Secret's data.
 #[tokio::test]
-async fn a_secret_wakes_who_names_it_when_it_comes_and_goes() {
+async fn creating_or_deleting_a_secret_queues_its_users() {
     let queue = Queue::new();
     let client = windlass_sim::Server::new().client();
     let watches = ReferenceWatches::new(client, None, queue.clone()).wakes(Wakes::OnIdentity);

@@ -349,7 +349,7 @@ fn lacks_namespace(step: &Step) -> bool {
     matches!(&sent.answer, Err(Refusal::Answer(ApiError::NotFound(why))) if why.starts_with("namespaces "))
 }
 
-/// The object, if somebody else's write came before its reapply. That is no error: the object was up to date, the
+/// The live object, if its reapply lost a race with another write. That is not an error: the object was up to date, the
 /// watch reports the other write if it matters, and the reapply stays due.
 fn overtaken_reapply(sent: &Sent) -> Option<&DynamicObject> {
     match (&sent.need, &sent.answer) {
@@ -458,9 +458,9 @@ mod tests {
     }
 
     #[test]
-    fn a_reapply_is_never_a_change() {
+    fn reapply_never_counts_as_a_change() {
         let change = |put_back| Need::Change { put_back };
-        // The need, the resourceVersions before and after, the effect, and whether the component is Processing for it.
+        // Columns: the need, the resourceVersions before and after, the effect, and whether it counts as a change.
         let rows = [
             (Need::Create, None, "1", Written::Created, true),
             (change(false), Some("1"), "2", Written::Changed, true),
@@ -480,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reapply_may_lose_a_race() {
+    fn conflict_is_ignored_only_for_a_reapply() {
         let conflict = || Err(ApiError::Conflict("changed".into()).into());
         let rows = [
             (Need::Again, conflict(), true),
@@ -501,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_is_short_and_sorted() {
+    fn wait_summary_is_capped_and_permanent_errors_come_first() {
         assert_eq!(summarize_waits(&BTreeSet::new()), None);
         let many: BTreeSet<String> = (0..7).map(|n| format!("o{n}")).collect();
         assert_eq!(

@@ -87,7 +87,7 @@ mod tests {
 
     /// Uses objects without apiVersion and kind, like the items of a list.
     #[test]
-    fn what_the_server_has_filled_in_stays_and_nothing_else() {
+    fn replacement_keeps_only_immutable_fields_that_the_server_set() {
         let of = |group: &str, kind: &str, wanted: Value, live: Value| {
             let object = |spec: Value| -> DynamicObject {
                 let metadata =

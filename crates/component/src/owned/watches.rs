@@ -31,7 +31,7 @@ pub struct Selector<'a> {
     pub label: (&'static str, &'static str),
 }
 
-/// See the module. Clones share the caches.
+/// Caches of the objects that an operator has created, one per kind. Clones share the caches.
 #[derive(Clone)]
 pub struct OwnedWatches {
     label: (&'static str, &'static str),
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_comes_out_again() {
+    fn packed_object_is_restored_with_or_without_its_status() {
         let whole: DynamicObject = serde_json::from_value(json!({"metadata": {"name": "chat"},
             "spec": {"a": [1, "x", null]}, "status": {"b": true}}))
         .unwrap();

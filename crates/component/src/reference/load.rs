@@ -327,7 +327,7 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
             message = message.replace(text, HIDDEN);
         }
     }
-    // A cut may leave the start of a value before its mark, and the end of a value after it.
+    // Truncation may leave the start of a value before the ellipsis, and the end of a value after it.
     let pieces: Vec<&str> = message.split(HIDDEN).collect();
     let kept = pieces.iter().enumerate().map(|(at, piece)| {
         let start = if at > 0 {
@@ -345,7 +345,7 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
     kept.collect::<Vec<_>>().join(HIDDEN)
 }
 
-/// The length of the longest start of a value with which a piece of a message ends.
+/// The length of the longest prefix of a value that `piece` ends with.
 fn trailing_start(piece: &str, values: &[String]) -> usize {
     let is_start = |length: &usize| {
         let part = piece.get(piece.len() - length..);
@@ -354,7 +354,7 @@ fn trailing_start(piece: &str, values: &[String]) -> usize {
     (SHORTEST_SECRET..=piece.len()).rfind(is_start).unwrap_or(0)
 }
 
-/// The length of the longest end of a value with which a piece of a message starts.
+/// The length of the longest suffix of a value that `piece` starts with.
 fn leading_end(piece: &str, values: &[String]) -> usize {
     let is_end = |length: &usize| {
         let part = piece.get(..*length);
@@ -454,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_those_of_the_reference() {
+    fn digest_hashes_the_referenced_data_or_reports_it_missing() {
         use serde_json::json;
         let sha = |text: &str| Digest::of_bytes(text.as_bytes()).to_string();
         let rows = [
@@ -498,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_loaded_is_given_and_not_shown() {
+    fn loaded_secrets_are_readable_but_hidden_from_debug_output() {
         let loaded = loaded();
         let (name, key) = ("creds".to_owned(), "password".to_owned());
         let reference = SecretKeyReference { name, key };
@@ -514,7 +514,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_quotes_no_secret() {
+    fn secret_values_are_redacted_from_errors() {
         let said = |message: &str| loaded().without_secrets(Error::Failed(message.into()));
         let refusal = "labels: Invalid value: \"s3cr3t\": not so";
         assert_eq!(
@@ -528,7 +528,7 @@ mod tests {
     }
 
     #[test]
-    fn no_value_is_quoted_whichever_way() {
+    fn escaped_encoded_and_truncated_secrets_are_redacted() {
         let value = |text: &str| ByteString(text.as_bytes().to_vec());
         let pem = "-----BEGIN KEY-----\nMIIEpAIBAAKCAQEA\n-----END KEY-----\n";
         let long = "x1y2".repeat(500);
@@ -541,7 +541,7 @@ mod tests {
                 "db shop, password shop-9fK2",
                 "db …, password …",
             ),
-            // As Go quotes what has more than one line, and a line of it.
+            // A multi-line value as Go quotes it, and then a single line of it.
             (
                 &[pem],
                 r#"bad "-----BEGIN KEY-----\nMIIEpAIBAAKCAQEA\n-----END KEY-----""#,
@@ -550,11 +550,11 @@ mod tests {
             (&[pem], "line 2: MIIEpAIBAAKCAQEA", "line 2: …"),
             (&["a\"b\\c"], r#"bad "a\"b\\c""#, r#"bad "…""#),
             (&["s3cr3t"], "data: czNjcjN0", "data: …"),
-            // Cut off in the middle.
+            // Values that the message has truncated.
             (&[&*long], &cut, "invalid: …"),
             (&[&*long], &hollow, "invalid: …: too long"),
             (&["s3cr3t"], "nothing of it…", "nothing of it…"),
-            // A word.
+            // A short value could be an ordinary word, so it stays.
             (&["yes"], "yes, it is invalid", "yes, it is invalid"),
         ];
         for (values, message, expected) in rows {

@@ -46,8 +46,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(controller.run(process::shutdown()).await?)
 }
 
-/// Everything above is the operator that the README of an earlier version of this library had, to the letter: operators
-/// that people have written must go on working.
+/// The code above is an exact copy of the operator in an earlier version of the README. Operators that users have
+/// written must keep working.
 #[cfg(test)]
 mod tests {
     #![allow(
@@ -73,7 +73,7 @@ mod tests {
     /// Set for the process that runs the operator.
     const OPERATOR: &str = "WINDLASS_TEST_README_OPERATOR";
 
-    /// Ends when it is dropped.
+    /// Kills the process when it is dropped.
     struct Operator(Child);
 
     impl Drop for Operator {

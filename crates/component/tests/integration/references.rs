@@ -1,4 +1,4 @@
-//! References are found wherever they stand in a spec, and JSON shows no trace of how.
+//! Tests that references are found anywhere in a spec, and that their markers don't appear in JSON.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeMap;
@@ -103,7 +103,7 @@ fn spec() -> Spec {
 }
 
 #[test]
-fn they_are_found_wherever_they_stand() {
+fn references_are_found_anywhere_in_a_spec() {
     let found = references(&spec()).unwrap();
     let rows: Vec<(String, &str, String, bool)> = found
         .into_iter()
@@ -146,7 +146,7 @@ fn they_are_found_wherever_they_stand() {
 }
 
 #[test]
-fn json_shows_no_trace_of_them() {
+fn reference_markers_do_not_appear_in_json() {
     let value = serde_json::to_value(spec()).unwrap();
     assert_eq!(value["present"], json!({"name": "s", "key": "k"}));
     assert_eq!(value["custom"], json!({"url": "u"}));
@@ -155,7 +155,7 @@ fn json_shows_no_trace_of_them() {
 }
 
 #[test]
-fn the_schema_is_that_of_what_they_hold() {
+fn reference_wrappers_have_the_schema_of_their_content() {
     let schema = serde_json::to_value(schemars::schema_for!(Spec)).unwrap();
     let text = schema.to_string();
     for expected in ["nestedOne", "\"url\"", "\"maxLength\":253"] {

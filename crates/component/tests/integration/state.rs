@@ -1,4 +1,4 @@
-//! The state machine: the rows of its table, and random histories.
+//! Tests the state machine with the rows of its table, and with random histories.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::time::Duration;
@@ -26,7 +26,7 @@ fn digest(text: &str) -> Digest {
     Digest::of_bytes(text.as_bytes())
 }
 
-/// A status of generation 1 in a state, about digest `a`.
+/// A status in `state`, for generation 1 and digest `a`.
 fn before(state: State, since: Option<i64>) -> ComponentStatus {
     ComponentStatus {
         observed_generation: Some(1),
@@ -80,7 +80,8 @@ enum Pass {
     Come(Outcome),
 }
 
-/// Row of the table; status before; what happened; since; state and reason; next.
+/// The row of the table in `state.rs`, the previous status, and the event; then the expected `processingSince`, state
+/// and reason, and requeue.
 type Row = (
     &'static str,
     ComponentStatus,
@@ -337,7 +338,7 @@ fn decide(view: &View<'_>, pass: &Pass) -> Decision {
 }
 
 #[test]
-fn every_row() {
+fn each_event_gives_the_documented_state_and_requeue() {
     for (row, previous, pass, since, (state, reason), next) in rows() {
         let view = View {
             previous: &previous,
@@ -379,7 +380,7 @@ fn every_row() {
 }
 
 #[test]
-fn row_4_changes_nothing() {
+fn adding_the_finalizer_requeues_without_changing_the_status() {
     let previous = before(State::Pending, Some(9_000));
     let view = View {
         previous: &previous,
@@ -391,9 +392,9 @@ fn row_4_changes_nothing() {
     assert_eq!((decision.status, decision.next), (previous, Next::Now));
 }
 
-/// A spec or a reference that never reads the same twice must not keep a worker busy.
+/// A spec or a reference that differs on every read must not keep a worker busy.
 #[test]
-fn who_restarts_again_and_again_waits_ever_longer() {
+fn repeated_restarts_back_off() {
     let mut status = before(State::Ready, None);
     let waits = ladder(Reason::Restarting, false);
     for (text, expected) in [("b", Next::Now), ("c", waits), ("d", waits)] {
@@ -410,7 +411,7 @@ fn who_restarts_again_and_again_waits_ever_longer() {
 }
 
 #[test]
-fn a_status_about_the_digest_leaves_the_pass_open() {
+fn unchanged_digest_lets_the_reconcile_continue() {
     let previous = before(State::Ready, None);
     let view = View {
         previous: &previous,
@@ -422,7 +423,7 @@ fn a_status_about_the_digest_leaves_the_pass_open() {
 }
 
 #[test]
-fn the_worked_example_of_the_reference() {
+fn timeout_restarts_on_a_new_digest_and_after_losing_readiness() {
     let clock = |minute: i64, second: i64| at(minute * 60 + second);
     let mut status = before(State::Ready, None);
     let mut pass = |now: Timestamp, pass: Pass| {
@@ -441,7 +442,7 @@ fn the_worked_example_of_the_reference() {
         )
     };
     let expect = |state, reason: &str, since| (state, reason.to_owned(), since);
-    // The spec changes; one of three is ready; a Secret goes, and is back with other content.
+    // The spec changes, and not all objects are ready. Then a Secret is deleted, and recreated with other content.
     let start = Some(clock(0, 0));
     assert_eq!(
         pass(clock(0, 0), Pass::Load(Ok("b"))),
@@ -472,7 +473,7 @@ fn the_worked_example_of_the_reference() {
         pass(clock(21, 0), Pass::Come(Outcome::Ready)),
         expect(State::Ready, "Ready", None)
     );
-    // A pod crashes: the countdown begins anew, as decided.
+    // A Pod crashes, which starts the timeout again.
     let crashed = Some(clock(40, 0));
     assert_eq!(
         pass(clock(40, 0), Pass::Come(not_ready(false))),
@@ -485,7 +486,7 @@ fn the_worked_example_of_the_reference() {
 }
 
 #[test]
-fn kstatus_reads_every_row_right() {
+fn kstatus_agrees_with_every_component_state() {
     for (row, previous, pass, ..) in rows() {
         let view = View {
             previous: &previous,
@@ -513,7 +514,7 @@ fn kstatus_reads_every_row_right() {
 }
 
 #[test]
-fn a_status_is_written_when_it_says_something_new_and_every_five_minutes() {
+fn unchanged_status_is_written_only_every_five_minutes() {
     let now = 10_000;
     let ready = View {
         previous: &before(State::Ready, None),
@@ -551,7 +552,7 @@ fn step() -> impl Strategy<Value = (Step, i64)> {
     (what, prop_oneof![Just(0_i64), 1_i64..700, Just(600_i64)])
 }
 
-/// What the clock has to be, by another way: the history as a whole.
+/// An independent model of the clock, computed from the whole history.
 #[derive(Default)]
 struct Oracle {
     digest: Option<Digest>,
@@ -562,7 +563,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn random_histories(steps in proptest::collection::vec(step(), 1..40)) {
+    fn timeout_matches_a_simple_model_for_random_histories(steps in proptest::collection::vec(step(), 1..40)) {
         let mut status = ComponentStatus { observed_generation: Some(1), ..ComponentStatus::default() };
         let mut oracle = Oracle::default();
         let mut now = 1_000;
@@ -619,14 +620,14 @@ proptest! {
             status = decision.status;
             let ready = status.ready().unwrap();
             prop_assert_eq!(status.processing_since.as_ref().map(|t| t.0), oracle.since.map(at));
-            // Timeout, exactly when it has been on its way for at least the timeout.
+            // The reason is Timeout exactly when processing has taken at least the timeout.
             let late = oracle.since.is_some_and(|since| now - since >= 600);
             prop_assert_eq!(ready.reason == "Timeout", late && !restarts && !deletes);
-            // Ready asks once for another look at once.
+            // Becoming ready requeues immediately, but only once.
             if is_ready {
                 prop_assert_eq!(decision.next == Next::Now, ran);
             }
-            // Looking again at the same moment says nothing new.
+            // The deadline is the start of processing plus the timeout.
             if !restarts && !deletes && !is_ready {
                 let limit = status.processing_deadline.as_ref().map(|t| t.0);
                 prop_assert_eq!(limit, oracle.since.map(|since| at(since + 600)));
@@ -637,7 +638,7 @@ proptest! {
     }
 
     #[test]
-    fn transition_times_move_with_their_status(first in 0_usize..20, second in 0_usize..20, passed in 1_i64..1000) {
+    fn transition_time_changes_only_when_the_status_changes(first in 0_usize..20, second in 0_usize..20, passed in 1_i64..1000) {
         let rows = rows();
         let (first, second) = (first % rows.len(), second % rows.len());
         let view = |previous, now| View { previous, generation: 1, timing: TIMING, now: at(now) };

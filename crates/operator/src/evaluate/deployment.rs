@@ -14,7 +14,7 @@ pub struct Observed<'a> {
     pub is_observed: bool,
     /// Desired number of Pods.
     pub spec_replicas: i32,
-    /// Pods.
+    /// All Pods, of any version.
     pub replicas: i32,
     /// Pods of the current version.
     pub updated: i32,
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_decoded_fields_say_the_same_as_the_whole_deployment() {
+    fn partial_decoding_matches_decoding_the_whole_deployment() {
         let containers =
             json!([{"name": "proxy"}, {"name": CONTAINER, "image": "i:1", "args": ["a"]}]);
         let failure = json!({"type": "ReplicaFailure", "status": "True", "message": "quota"});

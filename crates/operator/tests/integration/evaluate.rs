@@ -1,4 +1,4 @@
-//! The truth table, row by row, and what holds for every row.
+//! Tests each row of the status table, and the invariants of all rows.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeSet;
@@ -26,7 +26,8 @@ fn runtime(replicas: i32) -> Runtime {
     .unwrap()
 }
 
-/// Generation and what was seen of it, the pods asked for, then all, updated, ready and available ones, and conditions.
+/// `seen` is the generation and the observed generation, and `asked` the desired replicas. `counts` has the total,
+/// updated, ready and available Pods.
 fn deployment(
     seen: (i64, i64),
     asked: i32,
@@ -84,14 +85,14 @@ fn waiting() -> Pass {
     Pass::Waiting("Service ai/chat".to_owned())
 }
 
-/// As the API server has it.
+/// The Runtime with its status, as the API server stores it.
 fn stored(mut runtime: Runtime, status: RuntimeStatus) -> Value {
     runtime.status = Some(status);
     serde_json::to_value(runtime).unwrap()
 }
 
-/// Row (4s: somebody has to act), ConfigurationValid, Progressing, Ready, Degraded, what kstatus reads, what kstatus
-/// and health make of it.
+/// Columns: row of the table in `evaluate.rs` (4s: somebody must act), ConfigurationValid, Progressing, Ready,
+/// Degraded, the condition for kstatus, the result of kstatus, the result of the health check.
 const TABLE: &str = "
 2  | Unknown/ReferenceCheckFailed | False/ReconciliationFailed        | False/ReconciliationFailed | True/ReconciliationFailed     | Reconciling/ReconciliationFailed        | InProgress | InProgress
 3  | False/SecretNotFound         | False/ConfigurationInvalid        | False/ConfigurationInvalid | True/ConfigurationInvalid     | Stalled/ConfigurationInvalid            | Failed     | Failed
@@ -107,8 +108,9 @@ const TABLE: &str = "
 12 | True/ReferencesResolved      | False/ReconciliationComplete      | True/RuntimeReady          | False/AsExpected              | -                                       | Current    | Current
 ";
 
-/// What it is about; pods that the Runtime asks for; how far the pass came; the Deployment: generation, what was seen of
-/// it, pods asked for, all, updated, ready and available ones, conditions; the row; Available.
+/// Columns: description, the Runtime's replicas, the outcome of the reconcile, the Deployment, the expected row, and
+/// Available. A Deployment is its generation and observed generation, its desired, total, updated, ready and available
+/// Pods, and its conditions.
 const CASES: &str = "
 can't be told, running          | 3 | unknown | 2 2 3 3 3 3 3 DONE         | 2  | True/RuntimeAvailable
 missing, nothing there          | 3 | missing | -                          | 3  | False/RuntimeUnavailable
@@ -215,7 +217,7 @@ fn parse(text: &str) -> Option<Deployment> {
 }
 
 #[test]
-fn the_first_row_that_holds_decides_and_kstatus_reads_it_right() {
+fn conditions_and_kstatus_match_the_documented_table() {
     for case in cases() {
         let what = case.what;
         let number = row(&case.view()).unwrap() as i32;
@@ -250,7 +252,7 @@ fn the_first_row_that_holds_decides_and_kstatus_reads_it_right() {
 }
 
 #[test]
-fn every_row_is_in_the_table_and_nothing_is_said_of_what_goes() {
+fn deleted_runtime_gets_no_status_in_any_state() {
     let rows: BTreeSet<&str> = cases().map(|case| case.row).collect();
     let listed: BTreeSet<&str> = lines(TABLE).map(|row| row[0]).collect();
     assert_eq!(rows, listed);
@@ -262,7 +264,7 @@ fn every_row_is_in_the_table_and_nothing_is_said_of_what_goes() {
 }
 
 #[test]
-fn a_deployment_that_goes_counts_as_none() {
+fn terminating_deployment_counts_as_missing() {
     let runtime = runtime(3);
     let mut going = deployment((2, 2), 3, [3, 3, 3, 3], &[DONE]);
     going.metadata.deletion_timestamp = Some(windlass_status::conditions::time(at(5)));
@@ -276,7 +278,7 @@ fn a_deployment_that_goes_counts_as_none() {
 }
 
 #[test]
-fn the_other_fields_say_what_is_there() {
+fn status_reports_replicas_image_and_endpoint() {
     let runtime = runtime(3);
     let full = deployment((2, 2), 3, [4, 1, 3, 2], &[GOING]);
     let view = View {
@@ -330,7 +332,7 @@ fn the_other_fields_say_what_is_there() {
 }
 
 #[test]
-fn a_paused_deployment_is_said_to_be_so() {
+fn ready_message_reports_a_paused_deployment() {
     let runtime = runtime(3);
     let mut paused = deployment((2, 2), 3, [3, 3, 3, 3], &[PAUSED]);
     paused.spec.as_mut().unwrap().paused = Some(true);
@@ -350,7 +352,7 @@ fn a_paused_deployment_is_said_to_be_so() {
 }
 
 #[test]
-fn what_is_wrong_is_said_with_what_to_do() {
+fn condition_messages_explain_the_problem() {
     let rows = [
         (
             missing(),
@@ -434,7 +436,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn whatever_happens(history in histories()) {
+    fn conditions_stay_consistent_for_any_history(history in histories()) {
         let mut previous: Option<RuntimeStatus> = None;
         for (step, (replicas, pass, deployment, has_service)) in history.iter().enumerate() {
             let now = at(100 * (i64::try_from(step).unwrap() + 1));
@@ -445,7 +447,7 @@ proptest! {
             let conditions = status.conditions.clone().unwrap();
             let is = |type_: &str, status: &str| conditions.iter().any(|one| one.type_ == type_ && one.status == status);
 
-            // Each type once, and at most one of the last two, which are never anything but True.
+            // Each type appears once. At most one of Reconciling and Stalled is present, and it is always True.
             let types: Vec<&str> = conditions.iter().map(|one| one.type_.as_str()).collect();
             prop_assert_eq!(&types[..5], &["ConfigurationValid", "Progressing", "Available", "Ready", "Degraded"]);
             prop_assert!(types.len() <= 6);
@@ -453,7 +455,7 @@ proptest! {
             prop_assert!(types.get(5).is_none_or(|type_| is(type_, "True")));
             prop_assert_eq!(is("Stalled", "True"), is("Degraded", "True") && !is("Reconciling", "True"));
 
-            // Ready is never said of what is not rolled out in full.
+            // Ready requires a complete rollout.
             if is("Ready", "True") {
                 let all = deployment.as_ref().unwrap();
                 let seen = all.status.as_ref().unwrap();
@@ -469,7 +471,7 @@ proptest! {
             let object = stored(runtime.clone(), status.clone());
             prop_assert_eq!(kstatus::compute(&object, now).status == Current, is("Ready", "True"));
 
-            // A time moves only with its status.
+            // A transition time changes only with its status.
             for one in &conditions {
                 let old = previous.as_ref().and_then(|status| status.conditions.as_ref());
                 let old = old.and_then(|all| all.iter().find(|old| old.type_ == one.type_));
@@ -480,7 +482,7 @@ proptest! {
                 prop_assert_eq!(&one.last_transition_time, &expected, "{}", one.type_);
             }
 
-            // Looking again changes nothing.
+            // A second evaluation changes nothing.
             let mut looked_at = runtime.clone();
             looked_at.status = Some(status.clone());
             let again = View { runtime: &looked_at, ..view };

@@ -1,4 +1,4 @@
-//! What is made of a Runtime: each setting that the page promises, and what no spec can change.
+//! Tests the objects of a Runtime: each documented setting, and the settings that no spec can change.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeSet;
@@ -31,7 +31,7 @@ fn made(spec: &Value, kind: Kind) -> Value {
         .manifest
 }
 
-/// What stands at each path of an object.
+/// Checks the value at each JSON pointer of an object.
 fn check(object: &Value, rows: &[(&str, Value)]) {
     for (path, expected) in rows {
         assert_eq!(object.pointer(path), Some(expected), "{path}");
@@ -42,7 +42,7 @@ const POD: &str = "/spec/template/spec";
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 
 #[test]
-fn each_is_owned_labelled_and_in_order() {
+fn objects_are_owned_labelled_and_in_apply_order() {
     let all = objects(&runtime(&json!({})), Deadline::default());
     let kinds: Vec<&str> = all.iter().map(|one| one.kind.as_str()).collect();
     assert_eq!(
@@ -80,7 +80,7 @@ fn each_is_owned_labelled_and_in_order() {
 }
 
 #[test]
-fn without_a_name_or_an_identity_there_is_nothing_to_make() {
+fn runtime_without_name_namespace_or_uid_has_no_objects() {
     for field in ["name", "namespace", "uid"] {
         let mut whole = serde_json::to_value(runtime(&json!({}))).unwrap();
         whole["metadata"].as_object_mut().unwrap().remove(field);
@@ -90,7 +90,7 @@ fn without_a_name_or_an_identity_there_is_nothing_to_make() {
 }
 
 #[test]
-fn pods_are_hardened_steady_and_spread() {
+fn deployment_has_security_rollout_and_spread_defaults() {
     let deployment = made(&json!({}), Kind::Deployment);
     let selector = json!({"matchLabels": {"app.kubernetes.io/name": "windlass-runtime", "app.kubernetes.io/instance": "chat"}});
     let at = |prefix: &str, path: &str| deployment.pointer(&format!("{prefix}{path}")).cloned();
@@ -160,7 +160,7 @@ fn pods_are_hardened_steady_and_spread() {
 }
 
 #[test]
-fn the_other_objects() {
+fn service_budget_account_and_config_map_follow_the_spec() {
     let selector =
         json!({"app.kubernetes.io/name": "windlass-runtime", "app.kubernetes.io/instance": "chat"});
     let port = |number: i32| json!([{"name": "http", "port": number, "protocol": "TCP", "targetPort": "http"}]);
@@ -208,7 +208,7 @@ fn the_other_objects() {
 }
 
 #[test]
-fn what_the_spec_may_say_of_the_pods() {
+fn pod_settings_in_the_spec_reach_the_deployment() {
     let spec = json!({
         "image": {"repository": "r/i", "digest": "sha256:d", "pullPolicy": "Always"},
         "replicas": 0,
@@ -245,7 +245,7 @@ fn what_the_spec_may_say_of_the_pods() {
         ]
     );
     assert_eq!(runtime(&spec).spec.secrets(), ["keys", "more", "pull"]);
-    // Empty is as good as absent: the API server drops it.
+    // Empty values are omitted, because the API server drops them.
     let empty =
         json!({"imagePullSecrets": [], "scheduling": {"nodeSelector": {}, "tolerations": []}});
     assert_eq!(
@@ -254,9 +254,9 @@ fn what_the_spec_may_say_of_the_pods() {
     );
 }
 
-/// People have helped themselves, and a list has each name once.
+/// Users may already set these variables themselves, and a name must appear only once.
 #[test]
-fn the_spec_may_name_variables_of_trussium() {
+fn secret_refs_override_the_built_in_trussium_variables() {
     let names = ["TRUSSIUM_PROVIDER__API_KEY", "TRUSSIUM_PROVIDER__NAME"];
     let refs = names.map(|name| json!({"name": "more", "key": "x", "env": name}));
     let spec = json!({"provider": {"type": "openai", "model": "m",
@@ -275,9 +275,9 @@ fn the_spec_may_name_variables_of_trussium() {
     }
 }
 
-/// Key by key: what others add to the ConfigMap becomes no variable of the pods.
+/// This way, keys that others add to the ConfigMap don't become variables of the Pods.
 #[test]
-fn the_environment_is_taken_from_the_config_map_by_name() {
+fn pods_read_the_config_map_key_by_key() {
     for spec in [
         json!({}),
         json!({"provider": {"type": "ollama", "model": "n", "baseURL": "http://o:1"}}),
@@ -295,7 +295,7 @@ fn the_environment_is_taken_from_the_config_map_by_name() {
 }
 
 #[test]
-fn reserved_labels_and_annotations_are_ours_whatever_the_spec_says() {
+fn spec_cannot_override_reserved_labels_and_annotations() {
     let spec = json!({"podMetadata": {
         "labels": {"team": "a", "app.kubernetes.io/name": "other", "app.kubernetes.io/managed-by": "me"},
         "annotations": {"note": "b", CONFIG_CHECKSUM: "c"}}});
@@ -336,7 +336,7 @@ fn a_change_of_the_environment_restarts_the_pods() {
     }
 }
 
-/// Changes of a spec that each ask for something else.
+/// Spec changes that each produce different objects.
 const CHANGES: [&str; 10] = [
     r#"{"replicas": 2}"#,
     r#"{"image": {"repository": "example.com/chat", "tag": "v2"}}"#,
@@ -351,7 +351,7 @@ const CHANGES: [&str; 10] = [
 ];
 
 #[test]
-fn what_was_asked_shows_on_each_object() {
+fn every_spec_change_changes_an_applied_digest() {
     let digests = |spec: &Value| -> Vec<Value> {
         let all = objects(&runtime(spec), Deadline::default());
         all.iter()
@@ -385,9 +385,9 @@ proptest! {
     }
 }
 
-/// The API server keeps no finer amounts for pods; others would look like drift at each look.
+/// The API server rounds the quantities of Pods, so finer ones would look like drift in every reconcile.
 #[test]
-fn amounts_are_rounded_up_to_thousandths() {
+fn resource_quantities_are_rounded_up_to_thousandths() {
     for (given, expected) in [
         (json!("100u"), "1m"),
         (json!("1.3333Gi"), "1431619973940m"),

@@ -1,4 +1,4 @@
-//! What the inventory plans, and what goes next.
+//! Tests how the inventory is planned, and the order in which objects are removed.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ fn items(objects: Vec<Value>) -> Vec<InventoryItem> {
 }
 
 #[test]
-fn what_is_planned() {
+fn inventory_schedules_changed_objects_and_deletes_obsolete_ones() {
     use Phase::{Deleting, Ready, ScheduledForApplication, ScheduledForDeletion};
     let with = |data: &str| {
         let mut one = config_map("a", &[]);
@@ -83,10 +83,10 @@ fn what_is_planned() {
         let phases: Vec<Phase> = plan.iter().map(|item| item.phase).collect();
         assert_eq!(phases, expected, "{row}");
     }
-    // That it was applied is not forgotten: it is not adopted a second time.
+    // A changed object keeps its apply time, so it is not adopted a second time.
     let plan = planned(&read(vec![with("2")]).unwrap(), &in_phase(Ready)).unwrap();
     assert!(plan[0].applied_at().is_some() && plan[0].status.is_none());
-    // Known by group, kind and name, in whichever version.
+    // Items match by group, kind and name, regardless of the version.
     let mut other = in_phase(Ready);
     other[0].version = "v1beta1".into();
     assert_eq!(
@@ -98,30 +98,30 @@ fn what_is_planned() {
 }
 
 #[test]
-fn what_others_need_can_not_go() {
+fn namespace_cannot_be_deleted_while_an_object_needs_it() {
     let home = |annotations: &[(&str, &str)]| object("v1", "Namespace", "home", annotations);
     let inside = in_namespace(config_map("a", &[]), "home");
     let needs = |base: Value, one: Value| {
         let known = items(vec![base.clone(), one.clone()]);
-        // Its kind is still known on the cluster: that of a ConfigMap.
+        // Only `one` is still generated, so `base` would be deleted.
         planned(&read(vec![one]).unwrap(), &known)
             .map(drop)
             .map_err(|error| error.to_string())
     };
     let expected = "Namespace home can't be deleted while ConfigMap home/a needs it";
     assert_eq!(needs(home(&[]), inside.clone()), Err(expected.to_owned()));
-    // It is not deleted, and goes on serving.
+    // An orphaned namespace is not deleted, so its objects can stay.
     assert_eq!(needs(home(&[("delete-policy", "orphan")]), inside), Ok(()));
 }
 
 #[test]
-fn what_goes_next() {
+fn objects_are_deleted_before_their_crds_and_namespaces() {
     let novel = |name: &str| object("new.example.com/v1", "Novel", name, &[]);
     let last = &[("delete-order", "1")][..];
     let home = |annotations: &[(&str, &str)]| object("v1", "Namespace", "home", annotations);
     let mut api_service = object("apiregistration.k8s.io/v1", "APIService", "v1.served", &[]);
     api_service["spec"] = json!({"group": "served"});
-    // As if the component's own pods had brought that kind.
+    // Pretend that the component's own Pods have installed the kind Secret.
     let managed = [ProvidedType {
         group: String::new(),
         kind: "Secret".into(),
@@ -168,16 +168,16 @@ fn what_goes_next() {
         &["home"],
     ];
     assert_eq!(order, expected);
-    // A namespace in an earlier wave than what is in it, as after a change of the waves.
+    // A namespace waits for its objects even if its wave is earlier, which can happen after the waves change.
     let mut turned = items(vec![
         home(&[]),
         in_namespace(config_map("inside", &[]), "home"),
     ]);
     turned[0].delete_order = Some(-5);
     assert_eq!(next_to_go(&turned, &[], |_| true, |_| true), [1]);
-    // One that is only let go waits for nothing.
+    // An orphaned namespace doesn't wait for its objects.
     assert_eq!(next_to_go(&turned, &[], |_| true, |_| false), [0]);
-    // Nothing leaves.
+    // No item is scheduled for deletion.
     assert_eq!(
         next_to_go(&turned, &[], InventoryItem::is_leaving, |_| true),
         Vec::<usize>::new()
@@ -185,13 +185,13 @@ fn what_goes_next() {
 }
 
 fn a_set() -> impl Strategy<Value = Vec<(u8, i32, i32, usize)>> {
-    // Which object, its waves, and its policy for the end.
+    // Each item: which object, its apply wave, its delete wave, and its delete policy.
     proptest::collection::vec((0_u8..8, -2_i32..3, -2_i32..3, 0_usize..4), 0..12)
 }
 
 proptest! {
     #[test]
-    fn whatever_the_waves_all_goes_in_the_end(set in a_set()) {
+    fn deletion_finishes_for_any_combination_of_waves(set in a_set()) {
         let policies = [DeletePolicy::Delete, DeletePolicy::Orphan, DeletePolicy::OrphanOnApply, DeletePolicy::OrphanOnDelete];
         let mut left: Vec<InventoryItem> = Vec::new();
         for (which, _, delete_order, policy) in set {
@@ -212,7 +212,7 @@ proptest! {
         while !left.is_empty() {
             let next = next_to_go(&left, &[], |_| true, |item| item.delete_policy.deletes_in_the_end());
             prop_assert!(!next.is_empty(), "it is stuck: {left:?}");
-            // No namespace is deleted while something of ours is in it.
+            // A namespace is never deleted while it contains one of our objects.
             for at in &next {
                 let is_home = left[*at].kind == "Namespace" && left[*at].delete_policy.deletes_in_the_end();
                 let is_used = left.iter().any(|item| item.namespace.as_deref() == Some("home"));

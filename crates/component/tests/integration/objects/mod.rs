@@ -1,4 +1,4 @@
-//! What each object of a component needs, what the inventory plans, and the order of things: tables.
+//! Tests how a component's objects are validated and ordered, and which action each one needs.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod inventory;
@@ -68,7 +68,7 @@ fn kinds() -> HashMap<ManifestId, KnownKind> {
     known.into()
 }
 
-/// An object; its annotations are ours.
+/// An object whose annotation keys get the reconciler's prefix.
 fn object(version: &str, kind: &str, name: &str, annotations: &[(&str, &str)]) -> Value {
     let mut object = json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}});
     for (key, value) in annotations {
@@ -124,12 +124,13 @@ fn at(second: i64) -> Timestamp {
 }
 
 #[test]
-fn what_an_object_needs() {
+fn action_depends_on_owner_policy_and_live_state() {
     use Need::{Again, Change, Create, Delete, Nothing, Refused, Wait};
     const NOW: i64 = 100_000;
     let refused = |words: &str| Refused(words.to_owned());
     let change = |put_back| Change { put_back };
-    // Annotations of what is wanted; live: whose, its digest (`=` as wanted), its data; when it was applied last.
+    // The live object: its owner, its digest (`=` for the desired one), and its data. A row has a name, the desired
+    // object's annotations, the live object, the time of the last apply, and the expected action.
     type Live<'a> = Option<(&'a str, &'a str, &'a str)>;
     type Row<'a> = (
         &'a str,
@@ -380,7 +381,7 @@ fn error(objects: Vec<Value>) -> String {
 }
 
 #[test]
-fn what_is_read_and_what_is_refused() {
+fn invalid_object_sets_are_rejected_with_a_reason() {
     let novel = || object("new.example.com/v1", "Novel", "a", &[]);
     let home = |annotations: &[(&str, &str)]| object("v1", "Namespace", "home", annotations);
     let inside = |annotations: &[(&str, &str)]| in_namespace(config_map("a", annotations), "home");
@@ -432,7 +433,7 @@ fn what_is_read_and_what_is_refused() {
             "the kind Novel of new.example.com/v1 does not exist on this cluster; install its CustomResourceDefinition",
         ),
         (vec![novel(), crd("new.example.com", "Novel", &[])], ""),
-        // What installs that kind may be among the objects.
+        // A managed kind may be unknown, because one of the other objects may install it.
         (
             vec![object("brought.example.com/v1", "Brought", "a", &[])],
             "",
@@ -475,7 +476,7 @@ fn what_is_read_and_what_is_refused() {
 }
 
 #[test]
-fn the_order_of_applying() {
+fn objects_are_applied_by_wave_and_then_by_kind() {
     let rbac = "rbac.authorization.k8s.io/v1";
     let service = object(
         "apiregistration.k8s.io/v1",
@@ -488,7 +489,7 @@ fn the_order_of_applying() {
         service["spec"] = json!({"group": "served.example.com"});
         service
     };
-    // In this order; those of one list at once.
+    // The stages in apply order. The objects of one stage are applied together.
     let stages = [
         vec![config_map("early", &[("apply-order", "-1")])],
         vec![object("v1", "Namespace", "home", &[])],
@@ -525,7 +526,8 @@ fn the_order_of_applying() {
     ranks.dedup();
     assert_eq!(ranks.len(), stages.len());
     assert!(ranks.is_sorted(), "{ranks:?}");
-    // What has to be ready before what comes after: waves, what provides kinds, its instances.
+    // Each of these must be ready before the next starts: waves, and within a wave, providers of kinds before their
+    // instances.
     let mut gates: Vec<_> = ranks.iter().map(|rank| rank.stage()).collect();
     gates.dedup();
     assert_eq!(gates, [(-1, 0), (0, 0), (0, 1), (0, 2), (1, 0)]);
