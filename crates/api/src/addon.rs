@@ -1,9 +1,9 @@
-//! Add-ons (`addons.windlass.dev/v1alpha1`, ours): repositories of Helm charts, what they offer, and what of
-//! it is placed.
+//! Add-ons (`addons.windlass.dev/v1alpha1`, a Windlass extension): Helm chart repositories, their charts, and the
+//! charts that are placed.
 //!
-//! An [`AddonRepository`] is watched; each chart that it offers stands as an [`AddonChart`], which the hub
-//! alone writes; an [`Addon`](placed::Addon) renders one of them and places the result. Credentials stand
-//! only in Secrets of the hub's own namespace, never in an object of these kinds.
+//! The hub watches each [`AddonRepository`], and records each of its charts as an [`AddonChart`], which only the hub
+//! writes. An [`Addon`](placed::Addon) renders one chart and places the result. Credentials are stored only in Secrets
+//! in the hub's own namespace, never in objects of these kinds.
 
 pub mod chart;
 pub mod placed;
@@ -20,7 +20,7 @@ pub use self::placed::{Addon, AddonSpec, AddonStatus, RenderedEnvelope};
 
 /// API group of the three kinds.
 pub const GROUP: &str = "addons.windlass.dev";
-/// Their one version.
+/// The only API version of these kinds.
 pub const VERSION: &str = "v1alpha1";
 
 /// AddonRepository is a Helm chart repository that the hub watches, either classic (`https://`, `http://`) or OCI

@@ -1,6 +1,6 @@
 //! Parts of CEL rules. They use patterns, because Kubernetes 1.30 lacks CEL's `format` library.
 
-/// Whether a text is valid as the key of a label.
+/// A CEL expression that checks whether a string is a valid label key.
 macro_rules! is_qualified_name {
     ($text:literal) => {
         concat!(
@@ -13,7 +13,7 @@ macro_rules! is_qualified_name {
     };
 }
 
-/// Whether a text is valid as the value of a label.
+/// A CEL expression that checks whether a string is a valid label value.
 macro_rules! is_label_value {
     ($text:literal) => {
         concat!(

@@ -71,7 +71,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_results_are_those_of_the_standard_library(
+        fn sorting_and_collecting_match_the_standard_library(
             pairs in prop::collection::vec((0..8u8, any::<u16>()), 0..60),
         ) {
             let (mut expected, mut compared, mut keyed) = (pairs.clone(), pairs.clone(), pairs.clone());

@@ -14,7 +14,7 @@ macro_rules! words {
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $text,)* }
             }
-            /// Reads the string in the API; none for a word of another implementation.
+            /// Parses the string in the API; none for an unknown value, which another implementation may write.
             #[must_use]
             pub fn parse(text: &str) -> Option<Self> {
                 match text { $($text => Some(Self::$variant),)* _ => None }
@@ -32,11 +32,11 @@ pub(crate) use words;
 /// Status of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Status {
-    /// It holds.
+    /// The condition holds.
     True,
-    /// It does not hold.
+    /// The condition does not hold.
     False,
-    /// Not known.
+    /// It is not known whether the condition holds.
     Unknown,
 }
 
@@ -65,11 +65,11 @@ impl Status {
 words! {
     /// Condition types of a binding and of a cluster's entry, in the order in which they follow each other.
     Stage {
-        /// The cluster was told of its snapshot.
+        /// The cluster has been assigned its snapshot.
         RolloutStarted = "RolloutStarted",
-        /// Overrides were worked in.
+        /// The overrides were applied.
         Overridden = "Overridden",
-        /// The desired state is where the member, or its agent, gets it.
+        /// The desired state is ready for the member, or its agent, to apply.
         WorkSynchronized = "WorkSynchronized",
         /// Every object was applied.
         Applied = "Applied",
@@ -81,7 +81,7 @@ words! {
 }
 
 impl Stage {
-    /// The chain of a placement that applies.
+    /// The stages of a placement that applies its objects, in order.
     pub const APPLY: [Self; 5] = [
         Self::RolloutStarted,
         Self::Overridden,
@@ -89,7 +89,7 @@ impl Stage {
         Self::Applied,
         Self::Available,
     ];
-    /// The chain of a placement that only reports differences.
+    /// The stages of a placement that only reports differences, in order.
     pub const REPORT_DIFF: [Self; 4] = [
         Self::RolloutStarted,
         Self::Overridden,
@@ -136,7 +136,7 @@ pub const fn placement_scheduled(scope: Scope) -> &'static str {
     }
 }
 
-/// Extension: condition type that tells what the deletion of a placement waits for.
+/// Extension: the condition type that reports what the deletion of a placement waits for.
 #[must_use]
 pub const fn placement_deleting(scope: Scope) -> &'static str {
     match scope {
@@ -145,8 +145,8 @@ pub const fn placement_deleting(scope: Scope) -> &'static str {
     }
 }
 
-/// Reason of the condition Ready of a workload that is ready with nothing running, because its spec asks for that.
-/// The message of Available on its cluster has the same word.
+/// Reason of the Ready condition of a workload that is ready with nothing running, because its spec asks for that. The
+/// message of Available on its cluster contains the same word.
 pub const SCALED_TO_ZERO: &str = "ScaledToZero";
 
 /// Extension: reason of WorkSynchronized False of a binding that is being deleted: the placed objects are being removed,
@@ -156,7 +156,7 @@ pub const REMOVAL_IN_PROGRESS: &str = "RemovalInProgress";
 /// Extension: condition type of a binding: statuses were copied onto the hub's objects.
 pub const STATUS_REPORTED_BACK: &str = "StatusReportedBack";
 
-/// Extension: condition type of a placement: statuses are where its reportBackStrategy wants them.
+/// Extension: the condition type of a placement whose statuses were copied as its reportBackStrategy asks.
 #[must_use]
 pub const fn placement_reported_back(scope: Scope) -> &'static str {
     match scope {
@@ -168,7 +168,7 @@ pub const fn placement_reported_back(scope: Scope) -> &'static str {
 words! {
     /// Reasons on placements and on cluster entries.
     Reason {
-        /// Selectors can't be acted on.
+        /// The resource selectors are invalid.
         InvalidResourceSelectors = "InvalidResourceSelectors",
         /// Not scheduled for this generation yet.
         SchedulePending = "SchedulePending",
@@ -176,53 +176,53 @@ words! {
         StatusSyncSucceeded = "StatusSyncSucceeded",
         /// The status could not be copied.
         StatusSyncFailed = "StatusSyncFailed",
-        /// Enough clusters.
+        /// The scheduler found enough clusters.
         SchedulingPolicyFulfilled = "SchedulingPolicyFulfilled",
-        /// Fewer clusters than asked for.
+        /// The scheduler found fewer clusters than requested.
         SchedulingPolicyUnfulfilled = "SchedulingPolicyUnfulfilled",
         /// The cluster was selected.
         Scheduled = "Scheduled",
-        /// A slot found no cluster.
+        /// The scheduler found no cluster for this entry.
         ScheduleFailed = "ScheduleFailed",
-        /// Some cluster has not been decided on.
+        /// It is not known yet whether the rollout has started on every cluster.
         RolloutStartedUnknown = "RolloutStartedUnknown",
-        /// Somebody else rolls out.
+        /// An external controller controls the rollout.
         RolloutControlledByExternalController = "RolloutControlledByExternalController",
-        /// Held back by the rollout's bounds.
+        /// The rollout's limits hold a cluster back.
         RolloutNotStartedYet = "RolloutNotStartedYet",
-        /// Rolled out.
+        /// The rollout has started.
         RolloutStarted = "RolloutStarted",
-        /// Pending.
+        /// The result of applying the overrides is not known yet.
         OverriddenPending = "OverriddenPending",
         /// An override failed.
         OverriddenFailed = "OverriddenFailed",
-        /// Nothing to override.
+        /// No override applies.
         NoOverrideSpecified = "NoOverrideSpecified",
-        /// Overridden.
+        /// The overrides were applied.
         OverriddenSucceeded = "OverriddenSucceeded",
-        /// Pending.
+        /// It is not known yet whether the desired state is synchronized.
         WorkSynchronizedUnknown = "WorkSynchronizedUnknown",
-        /// Failing.
+        /// The desired state is not synchronized.
         WorkNotSynchronizedYet = "WorkNotSynchronizedYet",
-        /// Done.
+        /// The desired state is synchronized.
         WorkSynchronized = "WorkSynchronized",
-        /// Pending.
+        /// The result of the apply is not known yet.
         ApplyPending = "ApplyPending",
-        /// Some object failed.
+        /// An object could not be applied.
         ApplyFailed = "ApplyFailed",
-        /// Done.
+        /// All objects were applied.
         ApplySucceeded = "ApplySucceeded",
-        /// Pending.
+        /// It is not known yet whether the objects are available.
         ResourceAvailableUnknown = "ResourceAvailableUnknown",
-        /// Some object is not ready.
+        /// An object is not available.
         ResourceNotAvailableYet = "ResourceNotAvailableYet",
-        /// Ready.
+        /// All objects are available.
         ResourceAvailable = "ResourceAvailable",
-        /// Pending.
+        /// The result of the comparison is not known yet.
         DiffReportingPending = "DiffReportingPending",
-        /// Failed, or running.
+        /// The comparison failed or is incomplete.
         DiffReportingIncompleteOrFailed = "DiffReportingIncompleteOrFailed",
-        /// Done.
+        /// All differences were reported.
         DiffReportingCompleted = "DiffReportingCompleted",
     }
 }
@@ -230,40 +230,40 @@ words! {
 words! {
     /// Reasons on bindings.
     BindingReason {
-        /// Rolled out.
+        /// The rollout has started on the cluster.
         RolloutStarted = "RolloutStarted",
-        /// Held back.
+        /// The rollout's limits hold the cluster back.
         RolloutNotStartedYet = "RolloutNotStartedYet",
-        /// Overrides worked in.
+        /// The overrides were applied.
         OverriddenSucceeded = "OverriddenSucceeded",
-        /// No overrides.
+        /// No override applies.
         NoOverrideSpecified = "NoOverrideSpecified",
         /// An override failed.
         OverriddenFailed = "OverriddenFailed",
-        /// The desired state is in place.
+        /// The desired state is synchronized.
         AllWorkSynced = "AllWorkSynced",
-        /// The desired state could not be put in place.
+        /// The desired state could not be synchronized.
         SyncWorkFailed = "SyncWorkFailed",
-        /// Just begun.
+        /// The apply has started.
         ApplyInProgress = "ApplyInProgress",
-        /// Some object failed.
+        /// An object could not be applied.
         NotAllWorkHaveBeenApplied = "NotAllWorkHaveBeenApplied",
-        /// All applied.
+        /// All objects were applied.
         AllWorkHaveBeenApplied = "AllWorkHaveBeenApplied",
-        /// Some object is not ready.
+        /// An object is not available.
         NotAllWorkAreAvailable = "NotAllWorkAreAvailable",
-        /// All ready.
+        /// All objects are available.
         AllWorkAreAvailable = "AllWorkAreAvailable",
-        /// All ready, as far as can be told.
+        /// All objects count as available, but the availability of some can't be tracked.
         NotAllWorkAreAvailabilityTrackable = "NotAllWorkAreAvailabilityTrackable",
-        /// Just begun.
+        /// The comparison has started.
         DiffReportInProgress = "DiffReportInProgress",
         /// Some differences are not reported.
         NotAllWorkHaveDiffReported = "NotAllWorkHaveDiffReported",
-        /// All reported.
+        /// All differences were reported.
         AllWorkHaveDiffReported = "AllWorkHaveDiffReported",
-        /// Extension, on the first condition that is not True: the cluster answers, and was not ready in time
-        /// (`spec.strategy.timeout` of the placement).
+        /// Extension, on the first condition that is not True: the cluster is reachable, but was not ready within the
+        /// placement's `spec.strategy.timeout`.
         Timeout = "Timeout",
     }
 }
@@ -271,9 +271,9 @@ words! {
 words! {
     /// Condition types of an eviction.
     EvictionCondition {
-        /// It can be carried out at all.
+        /// Whether the eviction passed its checks.
         Valid = "Valid",
-        /// It was carried out, or not.
+        /// Whether the eviction was carried out.
         Executed = "Executed",
     }
 }
@@ -283,13 +283,13 @@ words! {
     EvictionReason {
         /// The checks passed.
         Valid = "ClusterResourcePlacementEvictionValid",
-        /// It can't be carried out, now or later.
+        /// The eviction can never be carried out.
         Invalid = "ClusterResourcePlacementEvictionInvalid",
-        /// The binding was asked to go.
+        /// The hub has requested the deletion of the binding.
         Executed = "ClusterResourcePlacementEvictionExecuted",
-        /// It was not allowed.
+        /// The eviction was not allowed.
         NotExecuted = "ClusterResourcePlacementEvictionNotExecuted",
-        /// Extension: it waits until it is allowed.
+        /// Extension: the eviction waits until it is allowed.
         Waiting = "ClusterResourcePlacementEvictionWaiting",
     }
 }
@@ -297,35 +297,35 @@ words! {
 words! {
     /// Reasons on one object on a member.
     ManifestReason {
-        /// Applied.
+        /// The object was applied.
         Applied = "Applied",
-        /// Recorded, not applied yet.
+        /// The object is recorded, but not applied yet.
         PreparingToProcess = "PreparingToProcess",
         /// The manifest can't be read, or its kind is not known on the cluster.
         DecodingErred = "DecodingErred",
-        /// generateName without a name.
+        /// The manifest has `generateName` but no name.
         FoundGenerateName = "FoundGenerateName",
-        /// The same object twice.
+        /// The same object occurs twice.
         Duplicated = "Duplicated",
-        /// The look-up failed.
+        /// The object could not be read from the cluster.
         FailedToFindObjInMemberCluster = "FailedToFindObjInMemberCluster",
         /// The takeover failed or was refused.
         FailedToTakeOver = "FailedToTakeOver",
-        /// It exists and may not be taken over.
+        /// The object exists and may not be taken over.
         NotTakenOver = "NotTakenOver",
         /// The apply failed.
         ManifestApplyFailed = "ManifestApplyFailed",
-        /// Ready.
+        /// The object is available.
         Available = "Available",
-        /// Can't be tracked; taken for ready.
+        /// The object's availability can't be tracked, so it counts as available.
         NotTrackable = "NotTrackable",
-        /// Not ready.
+        /// The object is not available yet.
         ManifestNotAvailableYet = "ManifestNotAvailableYet",
-        /// The check failed, or the object says that it failed.
+        /// The availability check failed, or the object reports a failure.
         Failed = "Failed",
-        /// It was changed on the cluster, and is left as it is.
+        /// The object was changed on the cluster, and is left unchanged.
         FoundDrifts = "FoundDrifts",
-        /// The same, found without a dry run, because the cluster rejected that.
+        /// Like `FoundDrifts`, but found without a dry run, because the cluster rejected the dry run.
         FoundDriftsInDegradedMode = "FoundDriftsInDegradedMode",
         /// The check for drift failed.
         FailedToRunDriftDetection = "FailedToRunDriftDetection",
@@ -339,30 +339,30 @@ words! {
     RunCondition {
         /// Run: its stages are computed.
         Initialized = "Initialized",
-        /// Run, stage: it moves.
+        /// Run, stage: it is in progress.
         Progressing = "Progressing",
-        /// Run, stage, cluster: it is done, or has failed.
+        /// Run, stage, cluster: True if it has finished, False if it has failed.
         Succeeded = "Succeeded",
-        /// Cluster: it was begun with.
+        /// Cluster: its update has started.
         Started = "Started",
-        /// Cluster (extension): the run passes it over.
+        /// Cluster (extension): the run skips it.
         Skipped = "Skipped",
-        /// Cluster (extension): the run's version gets there, and is reported; recorded only of a cluster
-        /// under way where once it was not so.
+        /// Cluster (extension): the run's version reaches the cluster, and the cluster reports. This is recorded only
+        /// if that was not the case at some point during its update.
         InReach = "InReach",
         /// Run (extension): another run has taken over.
         Superseded = "Superseded",
-        /// Run (extension): the clusters that it moved are back where they were.
+        /// Run (extension): the clusters that it updated are back on their previous versions.
         RolledBack = "RolledBack",
         /// Task: the request exists.
         ApprovalRequestCreated = "ApprovalRequestCreated",
         /// Task: the request was approved.
         ApprovalRequestApproved = "ApprovalRequestApproved",
-        /// Task: the time is over.
+        /// Task: the wait time has elapsed.
         WaitTimeElapsed = "WaitTimeElapsed",
-        /// Approval request: a person says so.
+        /// Approval request: a user has approved it.
         Approved = "Approved",
-        /// Approval request: the hub has seen it, and it can't be undone.
+        /// Approval request: the hub has accepted the approval, which can't be undone.
         ApprovalAccepted = "ApprovalAccepted",
     }
 }
@@ -372,39 +372,39 @@ words! {
     RunReason {
         /// The stages are computed.
         UpdateRunInitializedSuccessfully = "UpdateRunInitializedSuccessfully",
-        /// They can't be; the run has ended.
+        /// The stages can't be computed, so the run has ended.
         UpdateRunInitializedFailed = "UpdateRunInitializedFailed",
-        /// Extension: something has to be there first.
+        /// Extension: the run waits for a prerequisite.
         UpdateRunInitializing = "UpdateRunInitializing",
-        /// Clusters are updated.
+        /// Clusters are being updated.
         UpdateRunProgressing = "UpdateRunProgressing",
-        /// A task is waited for.
+        /// The run waits for a task.
         UpdateRunWaiting = "UpdateRunWaiting",
         /// A cluster takes longer than it should.
         UpdateRunStuck = "UpdateRunStuck",
-        /// Clusters under way are waited for, then it stands.
+        /// The run waits for the clusters that are being updated, and then stops.
         UpdateRunStopping = "UpdateRunStopping",
-        /// It stands.
+        /// The run has stopped.
         UpdateRunStopped = "UpdateRunStopped",
-        /// It has ended before its end.
+        /// The run has failed.
         UpdateRunFailed = "UpdateRunFailed",
-        /// It is done.
+        /// The run has succeeded.
         UpdateRunSucceeded = "UpdateRunSucceeded",
         /// Extension: another run has taken over.
         UpdateRunSuperseded = "UpdateRunSuperseded",
-        /// Extension: clusters go back to what they had.
+        /// Extension: clusters are returning to their previous versions.
         UpdateRunRollingBack = "UpdateRunRollingBack",
-        /// Extension: they are back.
+        /// Extension: the rollback has finished.
         UpdateRunRolledBack = "UpdateRunRolledBack",
-        /// Extension: the way back has failed, too.
+        /// Extension: the rollback has failed.
         UpdateRunRollbackFailed = "UpdateRunRollbackFailed",
-        /// Clusters of the stage are updated.
+        /// The stage's clusters are being updated.
         StageUpdatingStarted = "StageUpdatingStarted",
-        /// A task of the stage is waited for.
+        /// The stage waits for a task.
         StageUpdatingWaiting = "StageUpdatingWaiting",
-        /// Clusters under way are waited for.
+        /// The stage waits for the clusters that are being updated, and then stops.
         StageUpdatingStopping = "StageUpdatingStopping",
-        /// The stage stands.
+        /// The stage has stopped.
         StageUpdatingStopped = "StageUpdatingStopped",
         /// The stage has failed.
         StageUpdatingFailed = "StageUpdatingFailed",
@@ -412,37 +412,37 @@ words! {
         StageUpdatingSucceeded = "StageUpdatingSucceeded",
         /// The stage has no cluster.
         StageUpdatingSkippedNoClusters = "StageUpdatingSkippedNoClusters",
-        /// The cluster was begun with.
+        /// The cluster's update has started.
         ClusterUpdatingStarted = "ClusterUpdatingStarted",
-        /// The cluster has its version.
+        /// The cluster runs the new version.
         ClusterUpdatingSucceeded = "ClusterUpdatingSucceeded",
         /// The cluster has failed.
         ClusterUpdatingFailed = "ClusterUpdatingFailed",
-        /// Extension: the cluster leaves or is gone.
+        /// Extension: the cluster is leaving the fleet, or has left.
         ClusterLeft = "ClusterLeft",
-        /// Extension: the placement no longer chooses the cluster.
+        /// Extension: the placement no longer selects the cluster.
         ClusterNotSelected = "ClusterNotSelected",
-        /// Extension: the placement chooses a cluster again that was to be removed.
+        /// Extension: the cluster was to be removed, but the placement selects it again.
         ClusterSelectedAgain = "ClusterSelectedAgain",
         /// Extension: the cluster doesn't report.
         ClusterUnreachable = "ClusterUnreachable",
         /// Extension: the cluster has no binding.
         BindingMissing = "BindingMissing",
-        /// Extension: the cluster's binding was recorded as changed, and is not yet.
+        /// Extension: the run has recorded a change of the cluster's binding, but has not written it yet.
         BindingUnwritten = "BindingUnwritten",
-        /// Extension: the cluster has what the run brings, and reports.
+        /// Extension: the cluster's binding has the run's version, and the cluster reports.
         ClusterInReach = "ClusterInReach",
-        /// Extension: somebody else has changed the cluster's binding since.
+        /// Extension: somebody else has changed the cluster's binding since the run did.
         ClusterChangedByOthers = "ClusterChangedByOthers",
-        /// Extension: the cluster has nothing to go back to.
+        /// Extension: the cluster has no previous version to roll back to.
         NothingToGoBackTo = "NothingToGoBackTo",
         /// The request exists.
         StageTaskApprovalRequestCreated = "StageTaskApprovalRequestCreated",
         /// The request was approved.
         StageTaskApprovalRequestApproved = "StageTaskApprovalRequestApproved",
-        /// The time is over.
+        /// The wait time has elapsed.
         AfterStageTaskWaitTimeElapsed = "AfterStageTaskWaitTimeElapsed",
-        /// The hub has seen the approval.
+        /// The hub has accepted the approval.
         ApprovalRequestApprovalAccepted = "ApprovalRequestApprovalAccepted",
     }
 }

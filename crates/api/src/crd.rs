@@ -1,8 +1,8 @@
 //! The CustomResourceDefinitions, in controller-gen's form.
 //!
-//! The types say what the schema is; [`normalise`] brings it into the form that Go tools generate, so that
-//! the two can be compared; [`rules`] adds what only CEL can say, [`checks`] what upstream says in its
-//! webhooks. Both served versions get the same schema.
+//! The schemas are derived from the types. [`normalise`] converts them to the form that Go tools generate, so that the
+//! two can be compared. [`rules`] adds CEL rules, and [`checks`] adds the checks of KubeFleet's webhooks. All served
+//! versions get the same schema.
 
 mod admit;
 mod bounds;
@@ -40,7 +40,7 @@ use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_OVERRIDES, STORAGE_VERSION};
 /// Every CRD of the API as JSON, in a fixed order.
 ///
 /// # Errors
-/// When a type has no schema that can be serialised, which a test rules out.
+/// A schema can't be serialised. A test rules that out.
 pub fn all_crds() -> Result<Vec<Value>, serde_json::Error> {
     let mut crds = hub_crds()?;
     crds.push(applied_work()?);
@@ -84,8 +84,7 @@ pub fn applied_work() -> Result<Value, serde_json::Error> {
     finished(AppliedWork::crd())
 }
 
-/// The CRD that a cluster needs on which `windlass operator` runs. A hub that places Runtimes needs it too, so that
-/// there is something to select; it works without.
+/// The CRD for a cluster that runs `windlass operator`. A hub needs it only to place Runtimes.
 ///
 /// # Errors
 /// As [`all_crds`].
@@ -136,7 +135,7 @@ fn addons() -> Result<Vec<Value>, serde_json::Error> {
     ])
 }
 
-/// An object that nobody has looked at yet is not Current to kstatus: its status is of no generation.
+/// Defaults `status.observedGeneration` to -1, so that kstatus doesn't report an unreconciled object as Current.
 fn unobserved(mut crd: Value) -> Value {
     let status = "/spec/versions/0/schema/openAPIV3Schema/properties/status";
     if let Some(status) = crd.pointer_mut(status) {
@@ -145,7 +144,7 @@ fn unobserved(mut crd: Value) -> Value {
     crd
 }
 
-/// The kinds that live in a namespace and have the schema of a cluster-scoped one.
+/// The namespaced kinds that have the same schema as a cluster-scoped one.
 fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
     let twins = [
         (
@@ -221,7 +220,7 @@ fn finished_as(mut crd: Value, served: &[&str], stored: &str) -> Result<Value, s
     normalise::root(schema);
     rules::add(&kind, schema);
     checks::add(&kind, schema);
-    // A Work without a spec is one of nothing.
+    // A Work doesn't require a spec; without one, it has no manifests.
     if kind == Work::kind(&())
         && let Some(root) = schema.as_object_mut()
     {

@@ -1,4 +1,4 @@
-//! Evictions and disruption budgets. Cluster-scoped placements only, as upstream.
+//! Evictions and disruption budgets. As in KubeFleet, they exist only for cluster-scoped placements.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;

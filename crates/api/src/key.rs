@@ -1,4 +1,4 @@
-//! Which object: what caches, queues and plans know things by.
+//! The key that identifies an object in caches, queues and plans.
 
 use kube_core::{ObjectMeta, Resource};
 

@@ -10,13 +10,13 @@ pub const POLICY_INDEX: &str = "kubernetes-fleet.io/policy-index";
 pub const RESOURCE_INDEX: &str = "kubernetes-fleet.io/resource-index";
 /// Index of an override snapshot.
 pub const OVERRIDE_INDEX: &str = "kubernetes-fleet.io/override-index";
-/// Name of the override that a snapshot is of.
+/// On an override snapshot: the name of its override.
 pub const PARENT_OVERRIDE: &str = "kubernetes-fleet.io/parent-resource-override";
 /// A MemberCluster's own name.
 pub const MEMBER_NAME: &str = "kubernetes-fleet.io/member-name";
-/// Marks objects that the hub made for itself.
+/// Marks objects that the hub created for its own use.
 pub const IS_FLEET_RESOURCE: &str = "kubernetes-fleet.io/is-fleet-resource";
-/// On a credentials Secret: the cluster that it opens.
+/// On a credentials Secret: the cluster that the credentials are for.
 pub const CREDENTIALS_CLUSTER: &str = "windlass.dev/cluster";
 /// On every object that we apply to a member; watches on members are scoped to it.
 pub const PLACED: &str = "windlass.dev/placed";
@@ -29,7 +29,7 @@ pub const PLACEMENT_GENERATION: &str = "kubernetes-fleet.io/CRP-generation";
 pub const NUMBER_OF_CLUSTERS: &str = "kubernetes-fleet.io/number-of-clusters";
 /// Hash of all selected resources, on the master resource snapshot.
 pub const RESOURCE_HASH: &str = "kubernetes-fleet.io/resource-hash";
-/// How many snapshots make the group, on the master.
+/// On the master resource snapshot: the number of snapshots in its group.
 pub const NUMBER_OF_RESOURCE_SNAPSHOTS: &str = "kubernetes-fleet.io/number-of-resource-snapshots";
 /// How many envelopes were selected, on the master.
 pub const NUMBER_OF_ENVELOPED_OBJECT: &str = "kubernetes-fleet.io/number-of-enveloped-object";
@@ -39,20 +39,19 @@ pub const SUBINDEX: &str = "kubernetes-fleet.io/subindex-of-resource-snapshot";
 pub const PREVIOUS_BINDING_STATE: &str = "kubernetes-fleet.io/previous-binding-state";
 /// Hash of the manifest, on objects on the member.
 pub const SPEC_HASH: &str = "kubernetes-fleet.io/spec-hash";
-/// What was applied last, where a three-way merge was needed.
+/// The last applied manifest, on objects that needed a three-way merge.
 pub const LAST_APPLIED: &str = "kubernetes-fleet.io/last-applied-configuration";
 /// How manifests reach a member: `push`; absent means pull.
 pub const DELIVERY: &str = "windlass.dev/delivery";
 /// Value of [`DELIVERY`] for push.
 pub const DELIVERY_PUSH: &str = "push";
-/// On a MemberCluster: the UID of the namespace kube-system there, by which a cluster is known under
-/// whatever name.
+/// On a MemberCluster: the UID of the cluster's kube-system namespace, which identifies the cluster under any name.
 pub const CLUSTER_UID: &str = "windlass.dev/cluster-uid";
-/// On a MemberCluster: the mode of delivery that it changes to, `push` or `pull`.
+/// On a MemberCluster: the delivery mode to migrate to, `push` or `pull`.
 pub const MIGRATE_TO: &str = "windlass.dev/migrate-to";
 /// Value of [`MIGRATE_TO`] for pull.
 pub const DELIVERY_PULL: &str = "pull";
-/// On a Work: the generation at which the hub left its spec, and the digest of that, with a slash between.
+/// On a Work: the generation and the digest of the spec that the hub last wrote, separated by a slash.
 pub const WRITTEN: &str = "windlass.dev/written";
 /// On a Work: a short hash of the names of its objects.
 pub const WORK_OBJECTS: &str = "windlass.dev/objects";
@@ -66,17 +65,17 @@ pub const LEFT_ON_CLUSTER: &str = "windlass.dev/left-on-cluster";
 pub const PLACEMENT_UID: &str = "windlass.dev/placement-uid";
 /// On an eviction: its own UID, once the hub has read it. One that is restored from a backup has another UID.
 pub const EVICTION_UID: &str = "windlass.dev/eviction-uid";
-/// Name of the binding that a Work is of.
+/// On a Work: the name of its binding.
 pub const PARENT_BINDING: &str = "kubernetes-fleet.io/parent-resource-binding";
 /// On a Work: index of the resource snapshot that it was last written for.
 pub const PARENT_SNAPSHOT_INDEX: &str = "kubernetes-fleet.io/parent-resource-snapshot-index";
-/// On the Work of a ResourcePlacement: that one's namespace.
+/// On the Work of a ResourcePlacement: the placement's namespace.
 pub const PARENT_NAMESPACE: &str = "kubernetes-fleet.io/parent-placement-namespace";
-/// On the Work of an envelope: that one's kind.
+/// On the Work of an envelope: the envelope's kind.
 pub const ENVELOPE_KIND: &str = "kubernetes-fleet.io/envelope-work";
-/// On the Work of an envelope: that one's name.
+/// On the Work of an envelope: the envelope's name.
 pub const ENVELOPE_NAME: &str = "kubernetes-fleet.io/envelope-name";
-/// On the Work of a ResourceEnvelope: that one's namespace.
+/// On the Work of a ResourceEnvelope: the envelope's namespace.
 pub const ENVELOPE_NAMESPACE: &str = "kubernetes-fleet.io/envelope-namespace";
 /// On a Work, annotation: name of the resource snapshot that it was last written for.
 pub const PARENT_SNAPSHOT_NAME: &str = "kubernetes-fleet.io/parent-resource-snapshot-name";
@@ -86,33 +85,33 @@ pub const PARENT_CLUSTER_OVERRIDES_HASH: &str =
 /// On a Work, annotation: hash of the ResourceOverride snapshots that it was last written for.
 pub const PARENT_OVERRIDES_HASH: &str =
     "kubernetes-fleet.io/parent-resource-override-snapshot-hash";
-/// On a Namespace or CRD: it may be removed with what it holds.
+/// On a Namespace or CRD: it may be deleted together with its contents.
 pub const ALLOW_CASCADE: &str = "windlass.dev/allow-cascade";
-/// On a binding: what its placement's deleteStrategy says, where that is not the default. On a placement: it was
-/// deleted with `--cascade=orphan`.
+/// On a binding: its placement's deleteStrategy, unless that is the default. On a placement: it was deleted with
+/// `--cascade=orphan`.
 pub const DELETE_STRATEGY: &str = "windlass.dev/delete-strategy";
 /// On a placement: its own UID once the hub knows that somebody deleted the placement, and not its
 /// CustomResourceDefinition. Until then, deleting the placement deletes nothing on the clusters. `false` on the placement of
 /// an Addon: the deletion of the Addon has to be confirmed first.
 pub const DELETION_CONFIRMED: &str = "windlass.dev/deletion-confirmed";
-/// On a binding: what its cluster records of a version that the hub does not know. The hub replaces that very version
-/// by its own.
+/// On a binding: the cluster's record of a version that the hub does not know. The hub may replace exactly that version
+/// with its own.
 pub const REPLACE_VERSION: &str = "windlass.dev/replace-version";
-/// On a binding: SHA-256 of what the overrides that it names may do on its cluster now, or `none`.
+/// On a binding: SHA-256 of the effect that its overrides may currently have on its cluster, or `none`.
 pub const OVERRIDES_MAY: &str = "windlass.dev/overrides-may";
 /// Value of [`DELETE_STRATEGY`].
 pub const ABANDON: &str = "Abandon";
 /// On a MemberCluster that is being deleted: placed objects are removed too.
 pub const PURGE: &str = "windlass.dev/purge";
-/// On a MemberCluster that is being deleted: it is not waited for while it can't be reached.
+/// On a MemberCluster that is being deleted: the hub doesn't wait for the cluster while it is unreachable.
 pub const FORCE_LEAVE: &str = "windlass.dev/force-leave";
-/// On a MemberCluster that is being deleted: it answered, and is asked to take the hub's rights away. Who is
-/// refused there from then on has none any more.
+/// On a MemberCluster that leaves or migrates to an agent: the hub has asked the cluster to revoke the hub's rights.
+/// From then on, a denied request means that the rights are gone.
 pub const RIGHTS_ASKED_BACK: &str = "windlass.dev/rights-asked-back";
 
-/// Key of the taint of a cluster that is drained, as upstream's kubectl plugin has it.
+/// Key of the taint on a drained cluster, as in KubeFleet's kubectl plugin.
 pub const CORDON_KEY: &str = "cordon-key";
-/// Its value.
+/// Value of the taint [`CORDON_KEY`].
 pub const CORDON_VALUE: &str = "cordon-value";
 
 /// On a placement: its snapshots and bindings are cleaned up first.
@@ -130,41 +129,40 @@ pub const OVERRIDE_FINALIZER: &str = "kubernetes-fleet.io/override-cleanup";
 /// On an Addon: before it is deleted, the hub confirms the deletion on its placement, or removes the owner references if the
 /// CustomResourceDefinition is being deleted.
 pub const ADDON_FINALIZER: &str = "windlass.dev/addon-cleanup";
-/// On a MemberCluster: it leaves in order.
+/// On a MemberCluster: the cluster leaves the fleet before the object is deleted.
 pub const MEMBER_FINALIZER: &str = "kubernetes-fleet.io/membercluster-finalizer";
 
-/// On an approval request: name of the run that asks.
+/// On an approval request: the name of its update run.
 pub const TARGET_RUN: &str = "kubernetes-fleet.io/targetUpdateRun";
 /// On an approval request: name of the stage that it is about.
 pub const TARGET_STAGE: &str = "kubernetes-fleet.io/targetUpdatingStage";
 /// On an approval request: `beforeStage` or `afterStage`.
 pub const TASK_TYPE: &str = "kubernetes-fleet.io/taskType";
-/// On an approval request: it is the run's present one for its stage; `true`.
+/// On an approval request: `true` if it is the run's current request for its stage.
 pub const IS_LATEST_APPROVAL: &str = "kubernetes-fleet.io/isLatestUpdateRunApproval";
-/// On an update run: its approval requests go before it does.
+/// On an update run: its approval requests are deleted first.
 pub const RUN_FINALIZER: &str = "kubernetes-fleet.io/stagedupdaterun-finalizer";
-/// On a binding: UID of the update run that moved it last.
+/// On a binding: UID of the update run that changed it last.
 pub const MOVED_BY_RUN: &str = "windlass.dev/update-run";
-/// On what the hub makes of an Addon: the Addon's name.
+/// On the objects that the hub creates for an Addon: the Addon's name.
 pub const ADDON: &str = "addons.windlass.dev/addon";
-/// On an envelope in a resource snapshot, annotation: it holds what the hub has rendered of an Addon, nothing
-/// else. The value is the digest of that whole render's content. The hub puts it there as it selects, and takes it off
-/// what others wrote.
+/// Annotation of an envelope in a resource snapshot: the envelope holds only what the hub has rendered for an Addon.
+/// The value is the digest of the whole render's content. The hub sets it during selection, and removes it from
+/// envelopes that others wrote.
 pub const ADDON_VOUCHED: &str = "addons.windlass.dev/vouched";
 /// On a resource snapshot's master, annotation: the Addons whose renders it holds, each as `name=digest`
 /// with the value of [`ADDON_VOUCHED`], separated by commas.
 pub const ADDON_RENDERS: &str = "addons.windlass.dev/renders";
-/// On the envelopes of an Addon, annotation: digest of what their render depends on, the same on all
-/// envelopes of one render.
+/// Annotation of an Addon's envelopes: the digest of the render's inputs. All envelopes of a render have the same one.
 pub const ADDON_RENDER: &str = "addons.windlass.dev/render";
 /// On the envelopes of an Addon, annotation: how many envelopes that render has in all.
 pub const ADDON_PARTS: &str = "addons.windlass.dev/parts";
-/// On an AddonRepository: asks for a reading now; another value asks again.
+/// On an AddonRepository: requests an immediate sync. Each new value requests another one.
 pub const SYNC_REQUESTED_AT: &str = "windlass.dev/sync-requested-at";
-/// On an AddonChart: name of its AddonRepository, if that fits.
+/// On an AddonChart: the name of its AddonRepository, if that fits in a label value.
 pub const ADDON_REPOSITORY: &str = "addons.windlass.dev/repository";
-/// On a placement: `true` keeps on its clusters what is deleted or no longer selected on the hub, and holds the
-/// placement's own deletion. `all` also holds removals from envelopes and charts, overrides of type Delete, and
+/// On a placement: with `true`, objects that are deleted or no longer selected on the hub stay on the clusters, and the
+/// placement's own deletion is held. `all` also holds removals from envelopes and charts, overrides of type Delete, and
 /// clusters that the policy deselects.
 pub const DELETION_PROTECTION: &str = "windlass.dev/deletion-protection";
 /// Annotation of a placed object: it stays on the clusters, whatever happens to it on the hub.
@@ -173,16 +171,16 @@ pub const KEEP: &str = "windlass.dev/keep";
 pub const HELM_RESOURCE_POLICY: &str = "helm.sh/resource-policy";
 /// On a binding: an eviction deletes it. The value says whether its cluster had a taint then.
 pub const EVICTED: &str = "windlass.dev/evicted";
-/// Start of an annotation of a Namespace on a member: the labels and annotations that a placement has added, which
+/// Prefix of an annotation on a member's Namespace. It lists the labels and annotations added by a placement that
 /// shares the Namespace with its owner.
 pub const SHARED_BY: &str = "windlass.dev/shared-by-";
 /// Annotation in which `kubectl apply` records what it has applied.
 pub const KUBECTL_LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// Annotation of an object that stayed on a cluster when that left the fleet: UID of the placement that created it, by
-/// which it is recognised when the cluster joins again.
+/// Annotation of an object that stayed on a cluster when the cluster left the fleet: the UID of the placement that
+/// created it. The hub uses it to recognise the object when the cluster joins again.
 pub const CREATED_BY: &str = "windlass.dev/created-by";
-/// Annotation of the first part of a resource snapshot: by which rules its objects were selected. Without it, by those of
-/// KubeFleet, which earlier versions of the hub had, too.
+/// Annotation of the first part of a resource snapshot: the rules by which its objects were selected. If it is absent,
+/// they are KubeFleet's rules, which earlier versions of the hub also used.
 pub const SELECTION_RULES: &str = "windlass.dev/selection-rules";
 /// Annotation of the first part of a resource snapshot, under strategy External: `true` once a binding has named it.
 pub const ROLLED_OUT: &str = "windlass.dev/rolled-out";

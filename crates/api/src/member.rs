@@ -139,18 +139,17 @@ pub enum DeleteValidationMode {
     Strict,
 }
 
-/// Why a cluster that leaves is not Joined any more: reasons of that condition, which the hub writes and
-/// `windlass leave` reads.
+/// Reasons of the Joined condition of a cluster that is leaving. The hub writes them, and `windlass leave` reads them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Leaving {
-    /// It leaves in order.
+    /// The cluster left cleanly.
     Left,
-    /// It leaves, and something of ours stays on it; the message says what.
+    /// The cluster left, but some of our objects stay on it. The message names them.
     LeftBehind,
 }
 
 impl Leaving {
-    /// As it stands in the condition.
+    /// The string in the condition.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -159,7 +158,7 @@ impl Leaving {
         }
     }
 
-    /// The reason of that name; none for those of clusters that don't leave.
+    /// Parses a reason; none for the reasons of clusters that are not leaving.
     #[must_use]
     pub fn of(reason: &str) -> Option<Self> {
         [Self::Left, Self::LeftBehind]

@@ -4,9 +4,9 @@ use crate::text;
 
 /// Where the hub keeps its credentials and lease.
 pub const HUB_NAMESPACE: &str = "fleet-system";
-/// Name of the ServiceAccount, ClusterRole and ClusterRoleBinding that are the hub's on a member.
+/// Name of the hub's ServiceAccount, ClusterRole and ClusterRoleBinding on a member.
 pub const SERVICE_ACCOUNT: &str = "windlass-hub";
-/// Name of the ValidatingAdmissionPolicy that keeps people from deleting AppliedWorks with all that they own.
+/// Name of the ValidatingAdmissionPolicy that keeps users from deleting AppliedWorks, and with them all their objects.
 pub const GUARD: &str = "windlass-appliedworks";
 
 /// Longest name that fits a DNS label and a label value.
@@ -39,7 +39,8 @@ pub fn snapshot_index(of: &str, name: &str) -> Option<u64> {
     index(name, of)
 }
 
-/// The number after `of-`, as hubs write it. KubeFleet's read no larger one than fits 32 bits on every machine.
+/// The number after `{of}-`, in the form that hubs write. It must fit in an `i32`, because KubeFleet can't read a
+/// larger one on every platform.
 fn index(name: &str, of: &str) -> Option<u64> {
     let digits = name.strip_prefix(of)?.strip_prefix('-')?;
     let index = digits.parse::<u32>().ok()?;
@@ -58,9 +59,9 @@ pub fn override_snapshot(of: &str, index: u64) -> String {
     format!("{of}-{index}")
 }
 
-/// Name of a binding: placement cut to 26, cluster to 27 characters, and `suffix`, 8 characters that
-/// make it unique. The suffix is derived from the full names, so that a second create of the same
-/// binding meets the first.
+/// Name of a binding: the placement cut to 26 characters, the cluster cut to 27, and `suffix`, 8 characters that make
+/// it unique. The suffix is derived from the full names, so that a second create of the same binding conflicts with the
+/// first.
 #[must_use]
 pub fn binding(placement: &str, cluster: &str, suffix: &str) -> String {
     let name = format!("{}-{}-{suffix}", cut(placement, 26), cut(cluster, 27));
@@ -68,8 +69,8 @@ pub fn binding(placement: &str, cluster: &str, suffix: &str) -> String {
     name
 }
 
-/// Name of the eviction by which a drain takes a placement off a cluster: `drain-eviction-`, both names, and
-/// `unique`, 8 hexadecimal digits that follow from what is evicted, so that a second drain goes on with it.
+/// Name of the eviction with which a drain removes a placement from a cluster: `drain-eviction-`, both names, and
+/// `unique`. That is 8 hexadecimal digits derived from what is evicted, so that a second drain reuses the eviction.
 #[must_use]
 pub fn drain_eviction(placement: &str, cluster: &str, unique: &str) -> String {
     let rest = "drain-eviction---".len() + cluster.len() + unique.len();
@@ -83,15 +84,15 @@ pub fn member_namespace(cluster: &str) -> String {
     format!("fleet-member-{cluster}")
 }
 
-/// Name of the Work, and of the AppliedWork on the member, of a placement; of a cluster-scoped one the
-/// namespace is empty. ClusterResourcePlacement `ns.x` and ResourcePlacement `ns/x` have the same one: whose
-/// it is, its labels say, and the other takes [`hashed`].
+/// Name of a placement's Work, and of its AppliedWork on the member. `namespace` is empty for a cluster-scoped
+/// placement. ClusterResourcePlacement `ns.x` and ResourcePlacement `ns/x` get the same name. The Work's labels then
+/// identify its owner, and the other placement uses [`hashed`].
 #[must_use]
 pub fn work(namespace: &str, placement: &str) -> String {
     format!("{}-work", work_base(namespace, placement))
 }
 
-/// What names of Works begin with: `placement`, or `namespace.placement`.
+/// The prefix of a placement's Work names: `placement`, or `namespace.placement`.
 #[must_use]
 pub fn work_base(namespace: &str, placement: &str) -> String {
     if namespace.is_empty() {
@@ -101,15 +102,15 @@ pub fn work_base(namespace: &str, placement: &str) -> String {
     }
 }
 
-/// Name of a Work, or AppliedWork, of which the usual name is another placement's. `unique` is 8 hexadecimal
-/// digits that follow from namespace and name of the placement. No usual name ends like this (those end in
-/// `-work`, in a number, or in the 16 digits of an envelope), so none can take it.
+/// Name of a Work or AppliedWork whose usual name is taken by another placement. `unique` is 8 hexadecimal digits
+/// derived from the placement's namespace and name. This can't collide with a usual name, because those end in `-work`,
+/// in a number, or in the 16 digits of an envelope.
 #[must_use]
 pub fn hashed(usual: &str, unique: &str) -> String {
     format!("{usual}-h{unique}")
 }
 
-/// The usual name behind one of [`hashed`].
+/// The usual name from which [`hashed`] built this name.
 #[must_use]
 pub fn unhashed(name: &str) -> Option<&str> {
     let (usual, end) = name.rsplit_once('-')?;
@@ -139,7 +140,7 @@ pub fn member_role(cluster: &str) -> String {
     format!("fleet-role-{cluster}")
 }
 
-/// Name of its RoleBinding.
+/// Name of the RoleBinding of a member's agent.
 #[must_use]
 pub fn member_role_binding(cluster: &str) -> String {
     format!("fleet-rolebinding-{cluster}")
@@ -176,7 +177,7 @@ pub fn is_object_name(name: &str) -> bool {
     name.len() <= OBJECT_LIMIT && name.split('.').all(is_part)
 }
 
-/// Whether a namespace is reserved: no placement selects it or lives in it.
+/// Whether a namespace is reserved: no placement can select it or be created in it.
 #[must_use]
 pub fn is_reserved_namespace(name: &str) -> bool {
     name == "default" || name.starts_with("kube-") || is_hub_namespace(name)
@@ -194,7 +195,7 @@ fn cut(text: &str, length: usize) -> &str {
     text::start(text, length).trim_end_matches(['-', '.'])
 }
 
-/// Whether an object can have that name at all: what else people write into evictions is not asked for.
+/// Whether a text can be an object's name. The hub doesn't look up other texts that users put into evictions.
 #[must_use]
 pub fn is_name(text: &str) -> bool {
     let is_part = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.';
@@ -206,14 +207,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_names_are_cut_to_a_label() {
+    fn binding_name_is_truncated_to_63_characters() {
         let name = binding(&"p".repeat(63), &"c".repeat(63), "12345678");
         assert_eq!(name.len(), 26 + 1 + 27 + 1 + 8);
         assert_eq!(binding("web", "east", "12345678"), "web-east-12345678");
     }
 
     #[test]
-    fn the_eviction_of_a_drain_can_be_made() {
+    fn drain_eviction_name_is_truncated_but_keeps_its_suffix() {
         let name = drain_eviction("web", "east", "12345678");
         assert_eq!(name, "drain-eviction-web-east-12345678");
         let long = drain_eviction(&"p".repeat(253), &"c".repeat(63), "12345678");
@@ -222,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn no_placement_can_be_called_so_that_it_takes_a_hashed_name() {
+    fn usual_work_names_never_collide_with_hashed_ones() {
         for base in [
             "x",
             "x-0123abcd",
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_is_read_from_nothing_but_a_name_that_a_hub_gives() {
+    fn snapshot_index_is_parsed_only_from_canonical_names() {
         for (name, master, other) in [
             ("web-4-snapshot", Some(4), None),
             ("web-0-snapshot", Some(0), None),
@@ -266,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn reserved_namespaces() {
+    fn default_and_system_namespaces_are_reserved() {
         for name in [
             "default",
             "kube-system",
@@ -282,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_be_asked_for() {
+    fn invalid_object_names_are_rejected() {
         for (text, expected) in [
             ("web", true),
             ("web.v1-2", true),

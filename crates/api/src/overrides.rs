@@ -1,4 +1,4 @@
-//! Overrides and their snapshots: what differs on some clusters.
+//! Overrides, which change objects on some clusters, and their snapshots.
 
 use k8s_openapi::ByteString;
 use kube_derive::CustomResource;

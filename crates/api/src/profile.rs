@@ -1,7 +1,7 @@
-//! ClusterProfile: a member as SIG Multicluster's cluster inventory shows it.
+//! ClusterProfile: a member cluster in SIG Multicluster's cluster inventory.
 //!
-//! The kind is not ours: its CRD comes from sigs.k8s.io/cluster-inventory-api, and is not among those that
-//! `windlass crds` prints. Fields that are not named here are kept as they are.
+//! The CRD comes from sigs.k8s.io/cluster-inventory-api, and `windlass crds` doesn't print it. Fields that are not
+//! declared here are preserved.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -11,11 +11,11 @@ use serde_json::{Map, Value};
 
 /// Name of the CRD.
 pub const CLUSTER_PROFILE_CRD: &str = "clusterprofiles.multicluster.x-k8s.io";
-/// Label that says which manager a profile is of.
+/// Label with the name of a profile's cluster manager.
 pub const CLUSTER_MANAGER_LABEL: &str = "x-k8s.io/cluster-manager";
-/// The manager that a fleet's profiles name, whichever hub makes them.
+/// The cluster manager in a fleet's profiles, whichever hub implementation creates them.
 pub const CLUSTER_MANAGER: &str = "KubeFleet";
-/// The condition that tells whether the cluster's API server is well.
+/// The condition that reports whether the cluster's API server is healthy.
 pub const CONTROL_PLANE_HEALTHY: &str = "ControlPlaneHealthy";
 
 /// What a ClusterProfile is of.
@@ -44,27 +44,27 @@ pub struct ClusterProfileSpec {
     pub rest: Map<String, Value>,
 }
 
-/// Who manages a cluster.
+/// The manager of a cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 pub struct ClusterManager {
-    /// Its name.
+    /// Name of the manager.
     pub name: String,
 }
 
-/// What is known of a cluster.
+/// The observed state of a cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterProfileStatus {
-    /// [`CONTROL_PLANE_HEALTHY`], and those of others.
+    /// [`CONTROL_PLANE_HEALTHY`], and the conditions of other controllers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conditions: Option<Vec<Condition>>,
-    /// Its version.
+    /// The cluster's version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<ClusterVersion>,
-    /// How to reach it.
+    /// Ways to reach the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub access_providers: Option<Vec<AccessProvider>>,
-    /// All else.
+    /// All other fields.
     #[serde(flatten)]
     pub rest: Map<String, Value>,
 }
@@ -72,7 +72,7 @@ pub struct ClusterProfileStatus {
 /// The version of a cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 pub struct ClusterVersion {
-    /// Of Kubernetes.
+    /// The Kubernetes version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kubernetes: Option<String>,
 }
@@ -80,26 +80,26 @@ pub struct ClusterVersion {
 /// A way to reach a cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 pub struct AccessProvider {
-    /// Who offers it.
+    /// Name of the provider.
     pub name: String,
-    /// Where the API server is.
+    /// The address of the API server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<AccessCluster>,
-    /// All else.
+    /// All other fields.
     #[serde(flatten)]
     pub rest: Map<String, Value>,
 }
 
-/// Where an API server is, as in a kubeconfig.
+/// The address and CA of an API server, as in a kubeconfig.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "kebab-case")]
 pub struct AccessCluster {
-    /// URL.
+    /// URL of the API server.
     pub server: String,
     /// Certificates of its CA, in PEM.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_authority_data: Option<ByteString>,
-    /// All else.
+    /// All other fields.
     #[serde(flatten)]
     pub rest: Map<String, Value>,
 }

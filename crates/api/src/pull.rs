@@ -1,5 +1,5 @@
-//! What the hub and a member's agent say to each other: the hub writes the specs, the
-//! agent the statuses. Both kinds live in the member's namespace on the hub.
+//! The kinds through which the hub and a member's agent communicate. The hub writes the specs, and the agent writes the
+//! statuses. Both kinds are in the member's namespace on the hub.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Kubernetes quantities (`1.5Gi`, `250m`, `2e3`), exact.
+//! Exact parsing of Kubernetes quantities (`1.5Gi`, `250m`, `2e3`).
 
 use std::fmt;
 
@@ -52,14 +52,14 @@ impl Quantity {
     }
 }
 
-/// A quantity in units of 10⁻⁹. None if the text is no quantity, or one that is too fine or too large to be exact.
+/// A quantity in units of 10⁻⁹. None if the text is not a quantity, or is too fine or too large to be exact.
 #[must_use]
 pub fn nanos(text: &str) -> Option<i128> {
     let (quantity, is_exact) = read(text).ok()?;
     is_exact.then_some(quantity.0)
 }
 
-/// Reads a quantity, and tells whether it needed no rounding.
+/// Parses a quantity, and returns whether it needed no rounding.
 fn read(text: &str) -> Result<(Quantity, bool), QuantityError> {
     let (negative, unsigned) = match text.as_bytes().first() {
         Some(b'-') => (true, &text[1..]),

@@ -1,4 +1,4 @@
-//! Schemas that a Rust type alone does not give: a whole object of any kind, an integer of any size.
+//! Schemas that can't be derived from a Rust type: an object of any kind, and an integer of any size.
 
 use std::borrow::Cow;
 use std::io;
@@ -55,7 +55,7 @@ pub fn stored_size(value: &impl Serialize) -> usize {
     let mut size = Size(0);
     match serde_json::to_writer(&mut size, value) {
         Ok(()) => size.0,
-        // What can't be written never fits. Sums of a few thousand of these do not overflow.
+        // A value that can't be serialized never fits. Sums of a few thousand of these do not overflow.
         Err(_) => usize::MAX >> 16,
     }
 }
@@ -84,12 +84,12 @@ impl io::Write for Size {
     }
 }
 
-/// Schema of a JSON object with whatever fields.
+/// Schema of a JSON object with arbitrary fields.
 pub(crate) fn any_object(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true })
 }
 
-/// Go's `int` has no format in a schema, Rust's integers all have one.
+/// Removes the format from an integer's schema, because Go's `int` has none.
 pub(crate) fn plain_integer(schema: &mut Schema) {
     schema.remove("format");
 }
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_those_of_gos_json() {
+    fn stored_size_matches_the_json_encoding_of_go() {
         for (value, stored) in [
             (json!({"a": [1, true, null]}), r#"{"a":[1,true,null]}"#),
             (

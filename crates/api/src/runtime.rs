@@ -1,9 +1,8 @@
-//! Runtimes (`workloads.windlass.dev/v1alpha1`, ours): a server that talks to a provider of AI models, as one
-//! object that stands for all that it takes to run it.
+//! Runtimes (`workloads.windlass.dev/v1alpha1`, a Windlass extension). A Runtime describes a server that connects to an
+//! AI model provider, and everything needed to run it.
 //!
-//! `windlass operator` makes a ConfigMap, a ServiceAccount, a Service, a Deployment and a PodDisruptionBudget of
-//! each [`Runtime`], on the cluster that it runs on. A hub may have the kind too: it does nothing with Runtimes
-//! but place them.
+//! For each [`Runtime`], `windlass operator` creates a ConfigMap, a ServiceAccount, a Service, a Deployment and a
+//! PodDisruptionBudget on the cluster that it runs on. A hub may have the kind too, but it only places Runtimes.
 
 pub mod pod;
 pub mod status;
@@ -17,7 +16,7 @@ pub use self::status::RuntimeStatus;
 
 /// API group.
 pub const GROUP: &str = "workloads.windlass.dev";
-/// Its one version.
+/// The only API version of the kind.
 pub const VERSION: &str = "v1alpha1";
 
 /// Runtime is a server that connects to an AI model provider. It specifies the image, replicas, provider and pod
@@ -312,9 +311,9 @@ impl ServiceType {
     }
 }
 
-/// What absent fields mean, so that nobody else needs to know.
+/// Accessors that fill in the defaults of unset fields.
 impl RuntimeSpec {
-    /// Port of the pods, and of the Service unless it says otherwise.
+    /// Port of the pods, and the default port of the Service.
     pub const PORT: i32 = 9000;
 
     /// Desired number of pods.
@@ -331,7 +330,7 @@ impl RuntimeSpec {
             .unwrap_or(Self::PORT)
     }
 
-    /// How long requests under way may take when a pod ends, in seconds.
+    /// How many seconds in-flight requests may take when a pod terminates.
     #[must_use]
     pub fn drain_seconds(&self) -> i32 {
         self.timeouts
@@ -339,7 +338,7 @@ impl RuntimeSpec {
             .unwrap_or(30)
     }
 
-    /// The names of all Secrets that have to be there, sorted, each once.
+    /// The names of all required Secrets, sorted and without duplicates.
     #[must_use]
     pub fn secrets(&self) -> Vec<&str> {
         let provider = &self.provider;
@@ -362,13 +361,13 @@ impl RuntimeSpec {
 }
 
 impl Image {
-    /// As a pod names it.
+    /// The image reference for a container.
     #[must_use]
     pub fn reference(&self) -> String {
         match (&self.digest, &self.tag) {
             (Some(digest), _) => format!("{}@{digest}", self.repository),
             (None, Some(tag)) => format!("{}:{tag}", self.repository),
-            // The schema rules it out.
+            // The schema requires a tag or a digest.
             (None, None) => self.repository.clone(),
         }
     }

@@ -1,8 +1,7 @@
-//! One shape for both scopes: placements, their snapshots and their bindings come as cluster-scoped kinds
-//! and as kinds that live in a namespace, and differ in nothing else.
+//! One Rust type for both scopes. Placements, their snapshots and their bindings each have a cluster-scoped kind and a
+//! namespaced kind, which are otherwise identical.
 //!
-//! An object's scope follows from its namespace: with one it is of the namespaced kind, without of the
-//! cluster-scoped one. So code that uses them needs only one type.
+//! An object with a namespace has the namespaced kind, and an object without one has the cluster-scoped kind.
 
 use std::borrow::Cow;
 
@@ -20,21 +19,21 @@ use crate::snapshot::{
 };
 use crate::{PLACEMENT_GROUP, STORAGE_VERSION};
 
-/// Which of the two kinds an object is of.
+/// Whether an object has the cluster-scoped or the namespaced kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Scope {
     /// The cluster-scoped kind.
     #[default]
     Cluster,
-    /// The kind that lives in a namespace.
+    /// The namespaced kind.
     Namespaced,
 }
 
 impl Scope {
-    /// Both, in the order in which people are shown them.
+    /// Both scopes, in display order.
     pub const BOTH: [Self; 2] = [Self::Cluster, Self::Namespaced];
 
-    /// The scope of what lives in that namespace; none, or an empty one, is the cluster.
+    /// The scope for a namespace. A missing or empty namespace means cluster scope.
     #[must_use]
     pub fn of_namespace(namespace: Option<&str>) -> Self {
         match namespace {
@@ -60,7 +59,7 @@ macro_rules! scoped {
             /// Standard metadata.
             #[serde(default)]
             pub metadata: ObjectMeta,
-            /// What is wanted.
+            /// Desired state.
             pub spec: $spec,
             /// Observed state.
             #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -81,7 +80,7 @@ macro_rules! scoped {
                 }
             }
 
-            /// The object in a namespace; an empty one is the cluster.
+            /// Moves the object into a namespace. An empty namespace means cluster scope.
             #[must_use]
             pub fn within(mut self, namespace: &str) -> Self {
                 self.metadata.namespace =
@@ -89,7 +88,7 @@ macro_rules! scoped {
                 self
             }
 
-            /// The kind that it is of.
+            /// The name of the object's kind.
             #[must_use]
             pub fn kind_text(&self) -> &'static str {
                 Self::names(Scope::of(self)).0
@@ -190,7 +189,7 @@ scoped!(
     ("StagedUpdateStrategy", "stagedupdatestrategies")
 );
 scoped!(
-    /// Asks a person whether an update run may go on.
+    /// Asks a user whether an update run may continue.
     ApprovalRequest,
     ApprovalRequestSpec,
     ApprovalRequestStatus,
@@ -210,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_namespace_decides_on_the_kind() {
+    fn namespace_determines_the_kind_and_url_path() {
         for (namespace, kind, path) in [
             (
                 "",

@@ -1,4 +1,4 @@
-//! ClusterResourcePlacementStatus: a copy of a placement's status, for those who may read in one namespace only.
+//! ClusterResourcePlacementStatus: a copy of a placement's status in a namespace.
 
 use std::borrow::Cow;
 
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use crate::placement::PlacementStatus;
 use crate::{PLACEMENT_GROUP, STORAGE_VERSION};
 
-/// See the module.
+/// A copy of a placement's status, for users who can read only one namespace.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterResourcePlacementStatus {
     /// Standard metadata.
     #[serde(default)]
     pub metadata: ObjectMeta,
-    /// The placement's status, but for its StatusSynced condition.
+    /// The placement's status, without its StatusSynced condition.
     pub source_status: PlacementStatus,
-    /// When that was copied.
+    /// When the status was copied.
     pub last_updated_time: Time,
 }
 

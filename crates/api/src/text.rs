@@ -1,4 +1,4 @@
-//! Text for people: counts, the order of names, and truncation that never splits a character.
+//! Human-readable text: counts, the order of names, and truncation that never splits a character.
 
 use std::cmp::Ordering;
 use std::fmt::Display;
@@ -11,13 +11,13 @@ pub use self::dumps::drop_dumps;
 
 const MARK: char = '…';
 
-/// The start of a text, in at most so many bytes.
+/// The longest prefix of a text that fits in `bytes`.
 #[must_use]
 pub fn start(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
 }
 
-/// Keeps so many bytes of a longer text, and adds a "…" to them.
+/// Truncates a text that is longer than `bytes`, and appends "…".
 pub fn cut(text: &mut String, bytes: usize) {
     if text.len() > bytes {
         text.truncate(text.floor_char_boundary(bytes));
@@ -34,14 +34,14 @@ pub fn cut_counted(text: &mut String, bytes: usize) {
     }
 }
 
-/// Cuts a text like [`cut`], but to so many bytes with the "…".
+/// Like [`cut`], but the "…" counts towards `bytes`.
 pub fn fit(text: &mut String, bytes: usize) {
     if text.len() > bytes {
         cut(text, bytes.saturating_sub(MARK.len_utf8()));
     }
 }
 
-/// The start of a text, in at most so many characters.
+/// The first `chars` characters of a text.
 #[must_use]
 pub fn start_chars(text: &str, chars: usize) -> &str {
     text.char_indices()
@@ -49,7 +49,7 @@ pub fn start_chars(text: &str, chars: usize) -> &str {
         .map_or(text, |(end, _)| &text[..end])
 }
 
-/// Keeps so many characters of a longer text, and adds a "…" to them.
+/// Truncates a text that has more than `chars` characters, and appends "…".
 #[must_use]
 pub fn cut_chars(text: &str, chars: usize) -> String {
     let mut kept = start_chars(text, chars).to_owned();
@@ -59,8 +59,9 @@ pub fn cut_chars(text: &str, chars: usize) -> String {
     kept
 }
 
-/// Removes the middle of a text that is longer than `bytes`. The start names the object, and the end has the cause
-/// and the advice. Long values and diffs that an API server has quoted go first, because a cause may lie between them.
+/// Removes the middle of a text that is longer than `bytes`. The start names the object, and the end has the cause and
+/// the advice. Long values and diffs that an API server has quoted are removed first, because a cause may lie between
+/// them.
 pub fn fit_middle(text: &mut String, bytes: usize) {
     if text.len() > bytes {
         drop_dumps(text);
@@ -110,7 +111,7 @@ pub fn part_are(part: impl Display, total: impl Display, noun: &str) -> String {
     format!("{part} of {} {verb}", count(total, noun))
 }
 
-/// "a, b and 3 more": at most so many names, in [`natural_order`], and the number of the others.
+/// "a, b and 3 more": the first `most` names in [`natural_order`], and the number of the others.
 #[must_use]
 pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> String {
     fn listed(mut names: Vec<String>, most: usize) -> String {
@@ -175,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_one_is_singular() {
+    fn count_uses_the_singular_only_for_one() {
         let counts = [0, 1, 2, 11].map(|number| count(number, "cluster"));
         assert_eq!(
             counts,
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_sorted_before_they_are_cut() {
+    fn lists_are_sorted_before_they_are_truncated() {
         let names = ["m-10", "m-2", "m-1"];
         assert_eq!(some_of(names, 2), "m-1, m-2 and 1 more");
         assert_eq!(some_of(names, 3), "m-1, m-2, m-10");
@@ -249,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn characters_are_counted_instead_of_bytes() {
+    fn character_truncation_counts_characters_not_bytes() {
         for (text, chars, at_start, after_cut) in [
             ("", 0, "", ""),
             ("abc", 0, "", "…"),
@@ -263,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn no_character_is_split() {
+    fn byte_truncation_never_splits_a_character() {
         for (text, bytes, at_start, after_cut, after_fit) in [
             ("abcdef", 6, "abcdef", "abcdef", "abcdef"),
             ("abcdef", 5, "abcde", "abcde…", "ab…"),

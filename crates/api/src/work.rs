@@ -1,4 +1,4 @@
-//! AppliedWork: on the member, the owner and inventory of what one placement put there.
+//! AppliedWork: the owner and the inventory of one placement's objects on a member.
 
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
@@ -93,15 +93,16 @@ pub enum Origin {
     Adopted,
 }
 
-/// Why things are removed.
+/// Why placed objects are removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RemovalMode {
-    /// The placement is gone or has left the cluster: what we made is deleted, what we adopted released.
+    /// The placement was deleted, or no longer selects the cluster. Created objects are deleted, and adopted ones are
+    /// released.
     Placement,
-    /// The placement is gone, and its deleteStrategy says Abandon: everything stays, unowned.
+    /// The placement was deleted, and its deleteStrategy is Abandon. All objects stay, without an owner.
     Abandon,
-    /// The cluster leaves the fleet: everything stays, unowned.
+    /// The cluster leaves the fleet. All objects stay, without an owner.
     Leave,
-    /// The cluster leaves the fleet, and what was placed goes, as with [`Self::Placement`].
+    /// The cluster leaves the fleet, and placed objects are removed as with [`Self::Placement`].
     Purge,
 }

@@ -1,21 +1,20 @@
-//! What an API server makes of a manifest, as far as the schema says: without asking one.
+//! Defaults, prunes and validates a manifest against a CRD's schema, without an API server.
 
 use serde_json::{Map, Value};
 
-/// What [`admit`] found.
+/// The problems that [`admit`] found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Admitted {
     /// Fields that the schema does not know; they were dropped, as the API server would.
     pub unknown: Vec<String>,
-    /// What the API server would refuse, each with the field that it is about.
+    /// Why the API server would reject the manifest. Each message names its field.
     pub refused: Vec<String>,
 }
 
-/// Brings a manifest into the form in which the API server would store it: defaults are filled in, fields
-/// that the schema does not know are dropped. Tells what it would refuse: types, required fields, allowed
-/// values, bounds. Rules in CEL are not looked at.
+/// Converts a manifest to the form in which the API server would store it: fills in defaults, and drops unknown fields.
+/// Reports violations of types, required fields, allowed values and bounds. CEL rules are not evaluated.
 ///
-/// None when no CRD of `crds` serves the manifest's apiVersion and kind.
+/// Returns `None` if no CRD in `crds` serves the manifest's apiVersion and kind.
 #[must_use]
 pub fn admit(crds: &[Value], manifest: &mut Value) -> Option<Admitted> {
     let root = schema_of(crds, manifest)?;
@@ -93,7 +92,7 @@ fn members(schema: &Value, object: &mut Map<String, Value>, path: &str, admitted
         .get("additionalProperties")
         .filter(|others| others.is_object());
     let keeps = schema.get("x-kubernetes-preserve-unknown-fields") == Some(&Value::Bool(true));
-    // A null stands for a field that is not given.
+    // A null counts as an unset field.
     object.retain(|_, value| !value.is_null());
     for (name, schema) in properties {
         if !object.contains_key(name)
@@ -122,7 +121,7 @@ fn members(schema: &Value, object: &mut Map<String, Value>, path: &str, admitted
     }
 }
 
-/// Why the schema refuses a value by itself.
+/// Why the schema rejects a value, without checking its children.
 fn wrong(schema: &Value, value: &Value) -> Option<String> {
     let int_or_string = schema.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true));
     let kind = schema.get("type").and_then(Value::as_str);
@@ -197,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_filled_in_where_their_parent_is() {
+    fn defaults_are_filled_in_only_if_their_parent_exists() {
         let (stored, found) = admitted(&json!({"resourceSelectors": selector(), "policy": {
             "placementType": "PickN", "numberOfClusters": 2,
             "topologySpreadConstraints": [{"topologyKey": "zone"}]}}));
@@ -212,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_that_are_not_known_are_dropped_and_told() {
+    fn unknown_fields_are_dropped_and_reported() {
         let (stored, found) = admitted(&json!({"resourceSelectors": selector(),
             "polcy": {}, "policy": {"placmentType": "PickAll"}}));
         assert_eq!(found.unknown, ["spec.policy.placmentType", "spec.polcy"]);
@@ -224,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_schema_refuses_is_told_with_its_place() {
+    fn schema_violation_is_reported_with_its_field_path() {
         let rows = [
             (json!({}), "spec.resourceSelectors: it is required"),
             (
@@ -259,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn another_kind_is_none_of_ours() {
+    fn kind_without_a_crd_is_not_checked() {
         let mut other = json!({"apiVersion": "v1", "kind": "Pod"});
         assert_eq!(admit(&super::super::hub_crds().unwrap(), &mut other), None);
     }

@@ -1,14 +1,14 @@
-//! Limits for what has none of its own: how long a text may be, how many entries a list or a map may have.
-//! The types that Kubernetes has for pods come without.
+//! Default limits for the length of strings, and for the size of lists and maps. The Kubernetes types for Pods have no
+//! limits of their own.
 
 use serde_json::{Map, Value, json};
 
-/// Longest text: a qualified name, and something more.
+/// Maximum length of a string: a qualified name, with room to spare.
 const TEXT: u64 = 1024;
-/// Most entries of a list or map.
+/// Maximum number of entries in a list or map.
 const ENTRIES: u64 = 32;
 
-/// Adds a limit to everything at and below a node that has none.
+/// Adds a limit to each string, list and map at or below `node` that has none.
 pub fn add(node: &mut Value) {
     let Value::Object(map) = node else { return };
     match map.get("type").and_then(Value::as_str) {
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_has_a_limit_keeps_it_and_all_else_gets_one() {
+    fn missing_limits_are_added_and_existing_ones_are_kept() {
         let mut schema = json!({"type": "object", "properties": {
             "word": {"type": "string", "enum": ["a"]},
             "short": {"type": "string", "maxLength": 3},

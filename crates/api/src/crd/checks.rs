@@ -1,13 +1,13 @@
-//! CEL rules for what KubeFleet checks in its webhooks (`pkg/utils/validator` in its repository), so that no
-//! webhook is needed. What CEL can't say, or can't say at a bearable cost, the hub says in a condition: kinds
-//! and their scopes, the rest of label selectors, property names, and expressions that contradict each other.
+//! CEL rules for the checks of KubeFleet's webhooks (`pkg/utils/validator` in its repository), so that no webhook is
+//! needed. Some checks are impossible or too expensive in CEL, so the hub reports them in a condition: kinds and their
+//! scopes, the rest of label selectors, property names, and expressions that contradict each other.
 
 use serde_json::{Value, json};
 
 use super::rules::push;
 use crate::cel::{is_label_value, is_qualified_name};
 
-/// A rule: where it stands, expression, message.
+/// A rule: its schema path, expression and message.
 type Row = (&'static str, &'static str, &'static str);
 
 const POLICY: &str = "/properties/spec/properties/policy";
@@ -24,7 +24,7 @@ const TAINTS: &str = "/properties/spec/properties/taints";
 const TAINT: &str = "/properties/spec/properties/taints/items";
 const LABELS: &str = "/properties/labelSelector/properties/matchExpressions/items";
 const LABEL_OPERATORS: [&str; 4] = ["DoesNotExist", "Exists", "In", "NotIn"];
-/// What a quantity looks like, as controller-gen has it.
+/// The pattern of a quantity, as controller-gen generates it.
 const QUANTITY: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
 /// Longest qualified name: a DNS subdomain, a slash and 63 characters more.
 const QUALIFIED: usize = 317;
@@ -100,7 +100,7 @@ const PLACEMENT: [Row; 17] = [
         "self.type == 'ServerSideApply' || !has(self.serverSideApplyConfig)",
         "serverSideApplyConfig is only allowed when the type of applyStrategy is ServerSideApply",
     ),
-    // Another rule keeps the type of a policy that is there.
+    // Another rule keeps the type of an existing policy from changing.
     (
         "/properties/spec",
         "has(oldSelf.policy) || !has(self.policy) || self.policy.placementType == 'PickAll'",
@@ -162,7 +162,7 @@ pub fn add(kind: &str, schema: &mut Value) {
     }
 }
 
-/// What the schema itself can say, and lengths without which the API server takes the rules for too dear.
+/// Adds the checks that need no CEL, and the size limits without which the API server rejects the rules as too costly.
 fn limit_placement(schema: &mut Value) {
     extend(
         schema,

@@ -1,5 +1,5 @@
-//! The envelopes: manifests that must not take effect on the hub. They have no spec, so that
-//! no type derives their CRD; the hub reads them as they are selected.
+//! The CRDs of envelopes, which hold manifests that must not take effect on the hub. Envelopes have no spec, so their
+//! CRDs can't be derived from a type. The hub reads them when it selects them.
 
 use serde_json::{Value, json};
 

@@ -27,9 +27,9 @@ mod tests {
         }
     }
 
-    /// `WINDLASS_RECORD=1` writes the file anew.
+    /// `WINDLASS_RECORD=1` regenerates the file.
     #[test]
-    fn the_file_has_every_field() {
+    fn recorded_field_list_matches_the_crds() {
         let mut text = String::new();
         for crd in hub_crds().unwrap() {
             let versions = crd["spec"]["versions"].as_array().unwrap();

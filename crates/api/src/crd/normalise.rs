@@ -1,4 +1,4 @@
-//! From schemars' form to controller-gen's.
+//! Converts schemas from schemars' form to controller-gen's.
 
 use serde_json::{Map, Value, json};
 
@@ -9,7 +9,7 @@ pub fn schema(node: &mut Value) {
     if let Value::Object(map) = node {
         map.remove("nullable");
         map.remove("title");
-        // A number of the API has no unsigned form.
+        // The API has no unsigned integer formats.
         if matches!(
             map.get("format").and_then(Value::as_str),
             Some("uint32" | "uint64" | "double")
@@ -33,8 +33,8 @@ pub fn schema(node: &mut Value) {
     }
 }
 
-/// Every object has a type and metadata, and is described by its own words: they stand at the type of the
-/// spec, because that is the type which a person writes.
+/// Adds apiVersion, kind and metadata to a root schema, and moves the spec's description to the root. Only the spec's
+/// type has a doc comment, because the root type is generated.
 pub fn root(node: &mut Value) {
     let spec = json!("Desired state.");
     if let Some(about) = node.pointer_mut("/properties/spec/description") {
@@ -95,7 +95,7 @@ fn int_or_string(map: &mut Map<String, Value>) {
     }
 }
 
-/// Limits that Kubernetes' own types carry in Go and not in Rust.
+/// Adds the limits that Kubernetes' own types have in Go but not in Rust.
 fn known_shapes(map: &mut Map<String, Value>) {
     let has = |map: &Map<String, Value>, names: &[&str]| {
         map.get("properties")

@@ -1,8 +1,8 @@
-//! CEL rules: those of KubeFleet's CRDs, and ours. Rules that belong to one small type stand at it.
+//! CEL rules: those of KubeFleet's CRDs, and ours. A rule about one small type is declared on that type.
 
 use serde_json::{Value, json};
 
-/// A rule: kind, where it stands, expression, message.
+/// A rule: its kind, schema path, expression and message.
 type Row = (&'static str, &'static str, &'static str, &'static str);
 
 const NAMESPACE: &str = "x.group == '' && x.version == 'v1' && x.kind == 'Namespace'";
@@ -47,7 +47,7 @@ const ROWS: [Row; 14] = [
         "!has(oldSelf.statusReportingScope) || (has(self.statusReportingScope) && self.statusReportingScope == oldSelf.statusReportingScope)",
         "statusReportingScope is immutable",
     ),
-    // Rules for selectors with NamespaceWithResourceSelectors are made below: they share an expression.
+    // The rules for selectors with NamespaceWithResourceSelectors share an expression, so they are built below.
     (
         "ClusterResourcePlacement",
         "/properties/spec/properties/resourceSelectors",
@@ -98,13 +98,13 @@ const ROWS: [Row; 14] = [
     ),
 ];
 
-/// Where the overrides' rules stand, below the spec.
+/// The schema path of an override rule.
 const RULE: &str = "/properties/spec/properties/policy/properties/overrideRules/items";
 const TERM: &str = "/properties/clusterSelector/properties/clusterSelectorTerms/items";
 const PATCH: &str = "/properties/jsonPatchOverrides/items";
 
-/// What holds for overrides of both kinds: the placement stays, and what KubeFleet checks in its webhook. Strings
-/// are only compared with literals: anything else is too dear for a list in a list.
+/// Rules for both kinds of override: the placement is immutable, and the checks of KubeFleet's webhook. Strings are
+/// only compared with literals, because anything else exceeds the cost limit in nested lists.
 const OVERRIDES: [(&str, &str, &str); 7] = [
     (
         "",
@@ -188,7 +188,7 @@ fn add_overrides(kind: &str, schema: &mut Value) {
     }
 }
 
-/// What holds for update runs of both scopes.
+/// Rules for update runs of both scopes.
 const RUNS: [(&str, &str, &str); 7] = [
     (
         "",
@@ -215,7 +215,7 @@ const RUNS: [(&str, &str, &str); 7] = [
         "self == oldSelf",
         "placementName is immutable",
     ),
-    // Unlike KubeFleet's, this rule also holds for a run that had none: such a run has the latest version.
+    // Unlike KubeFleet's, this rule also applies to a run without an index, which uses the latest version.
     (
         SPEC,
         "(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '')",
@@ -231,8 +231,7 @@ const RUNS: [(&str, &str, &str); 7] = [
 const SPEC: &str = "/properties/spec";
 const STAGE: &str = "/properties/spec/properties/stages/items";
 
-/// What holds for strategies of both scopes. In the copy that a run keeps of its strategy there is nothing to
-/// check any more.
+/// Rules for strategies of both scopes. A run's copy of its strategy needs no checks.
 const STRATEGIES: [(&str, &str, &str); 5] = [
     (
         "/properties/beforeStageTasks/items",
@@ -261,7 +260,7 @@ const STRATEGIES: [(&str, &str, &str); 5] = [
     ),
 ];
 
-/// Of a number of failures, wherever it stands.
+/// The rule for every `maxFailures` field.
 const FAILURES: (&str, &str) = (
     "type(self) != int || self >= 0",
     "maxFailures must not be negative",
@@ -282,7 +281,7 @@ fn add_runs(kind: &str, schema: &mut Value) {
             }
             let path = format!("{STAGE}/properties/failureThreshold/properties/maxFailures");
             push(schema, &path, FAILURES.0, FAILURES.1);
-            // Two of one name would share their approvals.
+            // Two stages with the same name would share their approvals.
             push(
                 schema,
                 "/properties/spec/properties/stages",
@@ -345,7 +344,7 @@ pub fn add(kind: &str, schema: &mut Value) {
     }
 }
 
-/// Adds a rule at a place that the schema has.
+/// Adds a rule at a path that exists in the schema.
 pub(super) fn push(schema: &mut Value, path: &str, rule: &str, message: &str) {
     let Some(Value::Object(node)) = schema.pointer_mut(path) else {
         return;

@@ -9,7 +9,7 @@ use super::twin::Twin;
 use crate::run::{ClusterApprovalRequest, ClusterStagedUpdateRun, ClusterStagedUpdateStrategy};
 use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_RUNS};
 
-/// Their CRDs: each cluster-scoped one and, after it, its twin.
+/// The CRDs of these kinds. Each cluster-scoped one is followed by its namespaced twin.
 pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     let kinds: [(CustomResourceDefinition, Twin); 3] = [
         (
@@ -44,7 +44,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     for (crd, twin) in kinds {
         let mut crd = serde_json::to_value(crd)?;
         let namespaced = twin.of(crd.clone());
-        // KubeFleet's CRD has the subresource, with nothing in it.
+        // KubeFleet's CRD has the status subresource, although there is no status.
         if crd["spec"]["names"]["kind"] == "ClusterStagedUpdateStrategy" {
             crd["spec"]["versions"][0]["subresources"] = json!({ "status": {} });
         }

@@ -1,11 +1,11 @@
-//! The CRD of ClusterResourcePlacementStatus, which has neither spec nor status: what it copies has the
-//! schema of a placement's status.
+//! The CRD of ClusterResourcePlacementStatus. It has neither spec nor status; its `sourceStatus` has the schema of a
+//! placement's status.
 
 use serde_json::{Value, json};
 
 use crate::PLACEMENT_GROUP;
 
-/// The CRD, made from that of the placement.
+/// Builds the CRD from that of the placement.
 pub fn of(mut placement: Value) -> Value {
     let schema = "/spec/versions/0/schema/openAPIV3Schema/properties/status";
     let mut status = placement

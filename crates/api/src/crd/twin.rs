@@ -1,24 +1,20 @@
-//! The CRD of a kind that lives in a namespace, made from that of its cluster-scoped twin: the schema is the
-//! same, names and scope differ.
+//! Builds the CRD of a namespaced kind from that of its cluster-scoped twin. Only the names and the scope differ.
 
 use serde_json::{Value, json};
 
 use crate::PLACEMENT_GROUP;
 
-/// What the namespaced kind has of its own.
+/// The names and the description of a namespaced kind.
 pub struct Twin {
-    /// Its kind.
     pub kind: &'static str,
-    /// Its plural.
     pub plural: &'static str,
-    /// Its short name.
     pub short: &'static str,
-    /// What it is, in a sentence.
+    /// A one-sentence description.
     pub about: &'static str,
 }
 
 impl Twin {
-    /// The twin of a CRD.
+    /// Converts a cluster-scoped CRD to its namespaced twin.
     pub fn of(&self, mut crd: Value) -> Value {
         let spec = &mut crd["spec"];
         let original = spec["names"]["kind"]
@@ -31,11 +27,11 @@ impl Twin {
         spec["names"]["singular"] = json!(self.kind.to_lowercase());
         spec["names"]["shortNames"] = json!([self.short]);
         let version = &mut spec["versions"][0];
-        // From there it is taken for the whole.
+        // The spec's description later becomes that of the whole object.
         version["schema"]["openAPIV3Schema"]["properties"]["spec"]["description"] =
             json!(self.about);
-        // Columns show conditions, whose types begin with the kind. Not every kind has any, and none may come to be
-        // null: the server drops that, and the next apply of the CRD shows a difference.
+        // Columns show conditions, whose types begin with the kind. Some kinds have no columns, and must not get a null
+        // there: the server drops it, so the next apply of the CRD would show a difference.
         let columns = version.get_mut("additionalPrinterColumns");
         for column in columns.and_then(Value::as_array_mut).into_iter().flatten() {
             if let Some(path) = column["jsonPath"].as_str() {

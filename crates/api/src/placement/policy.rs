@@ -1,4 +1,4 @@
-//! On which clusters a placement goes.
+//! The policy that selects a placement's clusters.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use schemars::JsonSchema;

@@ -1,4 +1,4 @@
-//! What a placement's status says.
+//! The status of a placement.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;

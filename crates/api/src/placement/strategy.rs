@@ -1,4 +1,4 @@
-//! How a placement's changes roll out, are applied, and end.
+//! How a placement's objects are rolled out, applied and deleted.
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use schemars::JsonSchema;

@@ -4,7 +4,7 @@
 //! JSON list with one list of entries per stage, in the order of the fields. The stages then show the first of these
 //! that fits, which readers ignore:
 //!
-//! 1. each cluster with its last condition; in a rollback, the stages of the way forward have only names
+//! 1. each cluster with its last condition; in a rollback, the forward stages have only names
 //! 2. the names
 //! 3. nothing
 
@@ -23,7 +23,7 @@ use crate::Condition;
 use crate::placement::ApplyStrategy;
 use crate::raw::stored_size;
 
-/// The largest status that is stored as it is, in bytes. Every run of a release without compression fits.
+/// The largest status that is stored uncompressed, in bytes. Every run from a release without compression fits.
 const PLAIN: usize = 1_500_000;
 /// Clusters are shown next to their compressed entries up to this size of the status.
 const WITH_SUMMARY: usize = 1_300_000;
@@ -108,7 +108,7 @@ impl Stored {
 
     fn compress(&mut self) {
         let entries: Vec<_> = self.stages().map(|stage| &stage.clusters).collect();
-        // Without it, the API server rejects the status, which is reported.
+        // Without compression, the API server rejects the status, and that error is reported.
         let Ok(compressed) = compress(&entries) else {
             return;
         };
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_status_is_compressed_and_reads_back_the_same() {
+    fn large_status_is_compressed_and_reads_back_unchanged() {
         for (clusters, name_length, rolls_back, is_compressed, conditions) in [
             (2_500, 10, false, false, [2, 0]),
             (1_300, 10, true, false, [2, 2]),

@@ -1,5 +1,4 @@
-//! What a Runtime says of its pods. Probes, identity, volumes, host namespaces and further containers are not
-//! for it to say.
+//! The pod settings of a Runtime. It can't set probes, the identity, volumes, host namespaces or extra containers.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -35,7 +34,7 @@ pub struct Resources {
 pub struct Quantity(pub String);
 
 impl<'de> Deserialize<'de> for Quantity {
-    /// A number is as good as its text.
+    /// Accepts a number as well as a string.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match Value::deserialize(deserializer)? {
             Value::String(text) => Ok(Self(text)),

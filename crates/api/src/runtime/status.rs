@@ -1,4 +1,4 @@
-//! What the operator knows of a Runtime.
+//! The status of a Runtime.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::JsonSchema;

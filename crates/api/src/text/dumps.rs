@@ -9,7 +9,7 @@ const LEADS: [&str; 3] = [
     "Unsupported value: ",
     "Duplicate value: ",
 ];
-/// Values of up to so many bytes stay. Every valid name does, with its quotes.
+/// Values of up to this many bytes are kept. That covers every valid name, with its quotes.
 const LONGEST: usize = 255;
 
 /// Replaces each long value that an API server has quoted with a "…".
@@ -74,7 +74,7 @@ mod tests {
     use crate::text::shortened;
 
     #[test]
-    fn long_values_go_and_their_causes_stay() {
+    fn long_quoted_values_are_removed_and_causes_are_kept() {
         let same = "";
         for (message, expected) in [
             (
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_between_two_values_survives_a_cut() {
+    fn cause_between_two_long_values_survives_shortening() {
         let value = format!("{:?}", "v".repeat(300));
         let message = format!("[a: Invalid value: {value}: one, b: Invalid value: {value}: two]");
         assert_eq!(
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_diff_goes_only_if_the_message_is_too_long() {
+    fn diff_is_removed_only_if_the_message_is_too_long() {
         for start in ["@@ -1,9 +1,9 @@", "\u{a0} core.PersistentVolumeClaimSpec{"] {
             let message = format!("spec is immutable\n{start}\n- a\n+ b\n }}\n; undo it");
             assert_eq!(shortened(&message, 1024), message);

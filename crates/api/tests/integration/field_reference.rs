@@ -9,7 +9,7 @@ use windlass_api::crd::all_crds;
 
 const COMMAND: &str = "WINDLASS_RECORD=1 hack/test field_reference";
 
-/// Types of Kubernetes, by their fields. Its own reference describes them.
+/// Kubernetes types, recognized by their fields. The Kubernetes documentation describes them.
 const KUBERNETES: [(&str, &[&str]); 3] = [
     (
         "Condition",
@@ -164,7 +164,7 @@ fn section(path: &str, schema: &Value, page: &mut String) {
     }
 }
 
-/// The object with fields that a field is, or that its list or map contains, with its path.
+/// The object with fields that a field holds, directly or in a list or map, and its path.
 fn object_in<'a>(path: &str, schema: &'a Value) -> Option<(String, &'a Value)> {
     if let Some(item) = schema.get("items") {
         return object_in(&format!("{path}[]"), item);
@@ -216,7 +216,7 @@ fn pages() -> BTreeMap<String, String> {
 }
 
 #[test]
-fn the_pages_say_what_the_crds_say() {
+fn field_pages_match_the_crds() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/fields");
     let pages = pages();
     if std::env::var_os("WINDLASS_RECORD").is_some() {
@@ -244,7 +244,7 @@ fn the_pages_say_what_the_crds_say() {
 }
 
 #[test]
-fn a_row_has_the_type_the_description_and_the_values() {
+fn field_row_shows_type_description_and_allowed_values() {
     let schema = json!({"required": ["mode"], "properties": {
         "mode": {"type": "string", "description": "A <b> or\n`<c>`.", "enum": ["A", ""], "default": "A"},
         "rules": {"type": "array", "maxItems": 2, "items": {"type": "object", "properties": {

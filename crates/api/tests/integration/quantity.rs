@@ -1,11 +1,11 @@
-//! Quantities: their amounts, and what is none.
+//! Tests the parsing of quantities.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use proptest::prelude::*;
 use windlass_api::quantity::{Quantity, QuantityError, nanos};
 
 #[test]
-fn quantities_are_exact() {
+fn valid_quantities_parse_exactly_and_invalid_ones_fail() {
     const ONE: i128 = 1_000_000_000;
     let rows: [(&str, i128); 27] = [
         ("0", 0),
@@ -69,19 +69,19 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_text_is_read_or_refused(text in ".{0,24}") {
+    fn parsing_never_panics(text in ".{0,24}") {
         let _ = Quantity::parse(&text);
     }
 
     #[test]
-    fn milli_is_a_thousandth(value in -1_000_000_000_000_i64..1_000_000_000_000) {
+    fn milli_suffix_divides_by_a_thousand(value in -1_000_000_000_000_i64..1_000_000_000_000) {
         let milli = Quantity::parse(&format!("{value}m")).map(Quantity::nanos);
         prop_assert_eq!(milli, Ok(i128::from(value) * 1_000_000));
     }
 }
 
 #[test]
-fn equal_amounts() {
+fn different_notations_of_one_amount_are_equal() {
     for (a, b) in [
         ("1000m", "1"),
         ("0.5", "500m"),
@@ -102,7 +102,7 @@ fn equal_amounts() {
 }
 
 #[test]
-fn not_a_quantity() {
+fn nanos_rejects_malformed_and_inexact_quantities() {
     for text in [
         "",
         "m",

@@ -1,4 +1,4 @@
-//! The CRDs against KubeFleet's, field by field (`schema.txt`), and against themselves.
+//! Compares the CRDs with KubeFleet's, field by field (`schema.txt`), and checks that they are consistent.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
@@ -19,12 +19,12 @@ use windlass_api::runtime;
 
 use self::reader::{Rows, expand, tables, walk};
 
-/// Those that KubeFleet has, too.
+/// The CRDs that KubeFleet also has, by kind.
 fn crds() -> BTreeMap<String, Value> {
     by_kind(false)
 }
 
-/// Those that are ours alone, or the others.
+/// The CRDs by kind: those that only Windlass has if `ours` is true, otherwise the rest.
 fn by_kind(ours: bool) -> BTreeMap<String, Value> {
     let crds = all_crds().unwrap();
     crds.into_iter()
@@ -41,7 +41,7 @@ fn by_kind(ours: bool) -> BTreeMap<String, Value> {
         .collect()
 }
 
-/// The kind that has the same schema.
+/// The cluster-scoped kind with the same schema.
 fn twin_of(kind: &str) -> &str {
     match kind {
         "ResourcePlacement" => "ClusterResourcePlacement",
@@ -62,7 +62,7 @@ const ONE_VERSION: [&str; 3] = [
     "ResourceBinding",
 ];
 
-/// Kinds without the subresource.
+/// Kinds without the status subresource.
 const WITHOUT_STATUS: [&str; 3] = [
     "ClusterResourcePlacementStatus",
     "ClusterResourcePlacementDisruptionBudget",
@@ -75,7 +75,7 @@ fn schema(crd: &Value) -> &Value {
     &storage.unwrap()["schema"]["openAPIV3Schema"]
 }
 
-/// What our schema asks for beyond KubeFleet's.
+/// The constraints that our schema adds to KubeFleet's.
 fn checks<'a>(sections: &'a BTreeMap<String, Rows>, kind: &str) -> Option<&'a Rows> {
     let section = match kind {
         "ClusterResourcePlacement" | "ResourcePlacement" => "PlacementChecks",
@@ -86,7 +86,7 @@ fn checks<'a>(sections: &'a BTreeMap<String, Rows>, kind: &str) -> Option<&'a Ro
 }
 
 #[test]
-fn every_field_is_as_the_reference_says_and_there_is_no_other() {
+fn crd_fields_match_schema_txt_exactly() {
     let sections = tables();
     for (kind, crd) in crds() {
         let mut expected = Rows::new();
@@ -139,7 +139,7 @@ fn every_extension_is_documented_and_optional() {
         .filter(|line| line.starts_with("| "));
     assert_eq!(
         count,
-        // Without the heading.
+        // Don't count the table's header.
         rows.count() - 1,
         "docs/extensions.md lists fields that do not exist"
     );
@@ -193,7 +193,7 @@ fn served(kind: &str) -> &'static [&'static str] {
 }
 
 #[test]
-fn our_own_kinds_have_one_version_and_no_name_in_vain() {
+fn windlass_kinds_have_one_version_and_the_expected_metadata() {
     let all = by_kind(true);
     let kinds: Vec<&str> = all.keys().map(String::as_str).collect();
     assert_eq!(kinds, ["Addon", "AddonChart", "AddonRepository", "Runtime"]);
@@ -222,7 +222,7 @@ fn our_own_kinds_have_one_version_and_no_name_in_vain() {
             written_by_people,
             "{kind}"
         );
-        // Before anybody has looked at it, kstatus must not take it for done.
+        // kstatus must not report an object as Current before its first reconcile.
         let unobserved = version.pointer("/schema/openAPIV3Schema/properties/status/default");
         let expected = serde_json::json!({"observedGeneration": -1});
         assert_eq!(unobserved, written_by_people.then_some(&expected), "{kind}");
@@ -246,15 +246,15 @@ fn columns(crd: &Value) -> Vec<(&str, bool)> {
         .collect()
 }
 
-/// The hub starts only with CRDs that know all fields, and has no use for those of Runtimes.
+/// The hub starts only if its CRDs have all fields, so it must not require one that it doesn't use.
 #[test]
-fn a_hub_can_do_without_runtimes() {
+fn hub_does_not_require_the_runtime_crd() {
     let hub = hub_crds().unwrap();
     assert!(hub.iter().all(|crd| crd["spec"]["group"] != runtime::GROUP));
 }
 
 #[test]
-fn a_runtime_shows_what_people_look_for() {
+fn runtime_has_a_short_name_and_printer_columns() {
     let all = by_kind(true);
     assert_eq!(
         all["Runtime"]["spec"]["names"]["shortNames"],
@@ -276,7 +276,7 @@ fn a_runtime_shows_what_people_look_for() {
     );
 }
 
-/// Nothing in the spec may be as long as one likes, the parts that Kubernetes' own types describe included.
+/// This includes the parts that have Kubernetes' own types.
 #[test]
 fn everything_in_a_runtimes_spec_is_bounded() {
     fn unbounded(node: &Value, path: &str, found: &mut Vec<String>) {
@@ -308,7 +308,7 @@ fn everything_in_a_runtimes_spec_is_bounded() {
 }
 
 #[test]
-fn a_repository_shows_what_people_look_for() {
+fn addon_repository_has_the_expected_printer_columns() {
     let all = by_kind(true);
     assert_eq!(
         columns(&all["AddonRepository"]),
@@ -325,7 +325,7 @@ fn a_repository_shows_what_people_look_for() {
 }
 
 #[test]
-fn both_versions_are_served_with_one_schema() {
+fn all_served_versions_share_one_schema() {
     for (kind, crd) in crds() {
         let versions = crd["spec"]["versions"].as_array().unwrap();
         let names: Vec<&str> = versions
@@ -356,7 +356,7 @@ fn both_versions_are_served_with_one_schema() {
     }
 }
 
-/// How many CEL rules stand where, for a kind of placement.
+/// The number of CEL rules at each path of a placement kind.
 fn placement_rules(kind: &str, of_spec: usize) -> BTreeMap<String, usize> {
     let of = |path: &str| format!("{kind}.spec{path}");
     let affinity = ".policy.affinity.clusterAffinity";
@@ -364,28 +364,28 @@ fn placement_rules(kind: &str, of_spec: usize) -> BTreeMap<String, usize> {
     let preferred = "preferredDuringSchedulingIgnoredDuringExecution";
     [
         (kind.to_owned(), 1),            // its name
-        (of(""), of_spec),               // selectors of Namespaces; what may not change
+        (of(""), of_spec),               // Namespace selectors; immutable fields
         (of(".resourceSelectors"), 1),   // a name or labels
-        (of(".policy"), 9),              // what each placementType allows; what may not change
+        (of(".policy"), 9), // the fields that each placementType allows; immutable fields
         (of(".policy.clusterNames"), 2), // valid names, none twice
         (
             of(&format!("{affinity}.{required}.clusterSelectorTerms")),
             1,
         ), // no propertySorter
         (of(&format!("{affinity}.{preferred}[].preference")), 1), // no propertySelector
-        (of(".policy.tolerations"), 2),  // none twice, none removed
+        (of(".policy.tolerations"), 2), // none twice, none removed
         (of(".policy.tolerations[]"), 4), // operator, key and value
-        (of(".strategy"), 1),            // no rollingUpdate with External
+        (of(".strategy"), 1), // no rollingUpdate with External
         (of(".strategy.rollingUpdate"), 2), // not negative
         (of(".strategy.applyStrategy"), 1), // serverSideApplyConfig
-        (of(".strategy.type"), 1),       // External stays
+        (of(".strategy.type"), 1), // External can't be changed
         (of(".strategy.ignoreDifferences[]"), 1), // ours: pointers or managers
         (of(".strategy.reportBackStrategy"), 1), // Mirror needs a destination
     ]
     .into()
 }
 
-/// How many CEL rules stand where, for the kinds of update runs.
+/// The number of CEL rules at each path of the update run kinds.
 fn run_rules() -> BTreeMap<String, usize> {
     let mut rules = BTreeMap::new();
     for prefix in ["Cluster", ""] {
@@ -411,9 +411,8 @@ fn run_rules() -> BTreeMap<String, usize> {
     rules
 }
 
-/// How many CEL rules stand where.
 #[test]
-fn rules_stand_where_the_reference_says_and_name_the_field() {
+fn cel_rules_are_at_the_expected_paths_and_name_their_field() {
     let crds = crds();
     let mut found = BTreeMap::new();
     for (kind, crd) in &crds {
@@ -436,13 +435,13 @@ fn rules_stand_where_the_reference_says_and_name_the_field() {
         ("ResourceOverride".to_owned(), 1),        // its name
         ("ClusterResourceEnvelope".to_owned(), 1), // a label's value
         ("ResourceEnvelope".to_owned(), 1),        // a label's value
-        ("ClusterResourceOverride.spec".to_owned(), 1), // the placement stays
-        ("ResourceOverride.spec".to_owned(), 1),   // the placement stays
+        ("ClusterResourceOverride.spec".to_owned(), 1), // the placement is immutable
+        ("ResourceOverride.spec".to_owned(), 1),   // the placement is immutable
         (
             "ClusterResourceOverrideSnapshot.spec.overrideSpec".to_owned(),
             1,
-        ), // the placement stays
-        ("ResourceOverrideSnapshot.spec.overrideSpec".to_owned(), 1), // the placement stays
+        ), // the placement is immutable
+        ("ResourceOverrideSnapshot.spec.overrideSpec".to_owned(), 1), // the placement is immutable
         ("ClusterResourceOverrideSnapshot.spec".to_owned(), 1), // ours: immutable
         ("ResourceOverrideSnapshot.spec".to_owned(), 1), // ours: immutable
         (
@@ -463,7 +462,7 @@ fn rules_stand_where_the_reference_says_and_name_the_field() {
     }
     expected.extend(placement_rules("ClusterResourcePlacement", 8));
     expected.extend(run_rules());
-    // statusReportingScope has no effect there, so two rules fewer.
+    // statusReportingScope has no effect on a ResourcePlacement, so it has two fewer rules.
     expected.extend(placement_rules("ResourcePlacement", 6));
     let rules = "spec.policy.overrideRules[]";
     for kind in ["ClusterResourceOverride", "ResourceOverride"] {
@@ -544,10 +543,10 @@ fn collect_rules(node: &Value, path: &str, found: &mut BTreeMap<String, Vec<Stri
     }
 }
 
-/// The server drops a null: whoever applies the CRD again sees a difference each time, and another way to apply it
-/// meets a conflict.
+/// The server drops nulls, so every later apply of the CRD would show a difference, or cause a conflict with another
+/// field manager.
 #[test]
-fn no_crd_holds_a_null() {
+fn crds_contain_no_null_values() {
     fn nulls(value: &Value, path: &str, found: &mut Vec<String>) {
         match value {
             Value::Null => found.push(path.to_owned()),

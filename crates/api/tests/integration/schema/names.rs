@@ -1,10 +1,9 @@
-//! What the kinds are called, and what `kubectl get` shows of them.
+//! Tests the names of the kinds, and the columns that `kubectl get` shows.
 
 use super::{crds, schema, twin_of};
 
-/// As KubeFleet calls them.
 #[test]
-fn names() {
+fn kind_names_and_scopes_match_kubefleet() {
     let crds = crds();
     for (kind, group, plural, short, categories) in [
         (
@@ -232,7 +231,7 @@ fn names() {
     assert_eq!(crds.len(), 27);
 }
 
-/// Kinds that live in a namespace.
+/// Namespaced kinds.
 const NAMESPACED: [&str; 10] = [
     "ClusterResourcePlacementStatus",
     "InternalMemberCluster",
@@ -246,7 +245,7 @@ const NAMESPACED: [&str; 10] = [
     "ApprovalRequest",
 ];
 
-/// Kinds of a namespace that have a schema of their own.
+/// Namespaced kinds that have their own schema.
 const NAMESPACED_OVERRIDES: [&str; 3] = [
     "ResourceOverride",
     "ResourceOverrideSnapshot",
@@ -433,7 +432,7 @@ const SNAPSHOT_COLUMNS: &[(&str, &str, i64, &str)] = &[
 ];
 
 #[test]
-fn columns() {
+fn each_kind_has_the_expected_printer_columns() {
     let crds = crds();
     let twins = NAMESPACED.into_iter().filter_map(|kind| {
         let twin = Some(twin_of(kind)).filter(|twin| *twin != kind)?;

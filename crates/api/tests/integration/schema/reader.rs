@@ -1,10 +1,10 @@
-//! Reads `schema.txt`, and a schema in its words.
+//! Reads `schema.txt`, and converts a schema to its notation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-/// Rows of a section: path and the sorted rest.
+/// The rows of a section: each path with its sorted attributes.
 pub type Rows = BTreeMap<String, BTreeSet<String>>;
 
 pub fn tables() -> BTreeMap<String, Rows> {
@@ -30,7 +30,7 @@ pub fn tables() -> BTreeMap<String, Rows> {
     sections
 }
 
-/// The rows of a section and of what it refers to, below `prefix`.
+/// Adds the rows of a section and of the sections that it refers to, with `prefix` before their paths.
 pub fn expand(sections: &BTreeMap<String, Rows>, section: &str, prefix: &str, rows: &mut Rows) {
     for (path, words) in &sections[section] {
         let path = format!("{prefix}{path}");
@@ -52,7 +52,7 @@ pub fn expand(sections: &BTreeMap<String, Rows>, section: &str, prefix: &str, ro
     }
 }
 
-/// What a schema says, in the words of `schema.txt`.
+/// Returns the type of a schema node, and adds its attributes to `words`, in the notation of `schema.txt`.
 fn describe(node: &Value, words: &mut BTreeSet<String>) -> String {
     let name = match node["type"].as_str() {
         None if node["x-kubernetes-int-or-string"] == true => {
