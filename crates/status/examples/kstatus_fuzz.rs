@@ -48,7 +48,7 @@ fn objects(seed: u64, count: u64) -> io::Result<()> {
     out.flush()
 }
 
-/// What was seen in all comparisons.
+/// Totals over all comparisons.
 #[derive(Default)]
 struct Tally {
     equal: u64,
@@ -94,7 +94,7 @@ fn count_one(object: &Value, library: &Value, tally: &mut Tally) {
         Some(_) => (Status::Unknown.as_str(), String::new()),
         None => (word("status"), word("reason").to_owned()),
     };
-    // This happens only for containers of a running pod that is not ready, which this crate ignores.
+    // The library panics only on the containers of a running pod that is not ready. This crate ignores those.
     let may_panic = object["kind"] == "Pod" && object["status"]["phase"] == "Running";
     if library.get("panic").is_some() && may_panic && verdict.status != Status::Unknown {
         tally.panics += 1;
@@ -219,7 +219,7 @@ impl Random {
         }
     }
 
-    /// Adds a field, usually.
+    /// Adds a field, but sometimes omits it.
     fn put(&mut self, map: &mut Map<String, Value>, key: &str, value: Value) {
         if !self.one_in(self.missing_one_in) {
             map.insert(key.to_owned(), value);

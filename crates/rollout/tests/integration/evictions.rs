@@ -1,4 +1,4 @@
-//! Evictions: KubeFleet's cases and others, and the disruption budget in random worlds.
+//! Tests evictions, with KubeFleet's cases and others, and the disruption budget in random worlds.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeSet;
@@ -63,7 +63,7 @@ fn budget(of: Value) -> DisruptionBudgetSpec {
     serde_json::from_value(of).unwrap()
 }
 
-/// The result of the evictions of a placement that stays.
+/// The verdicts on the evictions of a placement that is not being deleted.
 fn plan(
     policy: &PlacementPolicy,
     bindings: &[EvictionBinding<'_>],
@@ -79,7 +79,7 @@ fn plan(
     plan_evictions(&view, at(NOW)).verdicts
 }
 
-/// The result of an eviction from the first cluster.
+/// The verdict on one eviction from cluster `a`.
 fn one(
     policy: &PlacementPolicy,
     bindings: &[EvictionBinding<'_>],
@@ -92,7 +92,7 @@ fn one(
 }
 
 #[test]
-fn what_can_never_be_evicted_is_invalid() {
+fn eviction_that_can_never_succeed_is_invalid() {
     let fixed = policy(json!({ "placementType": "PickFixed", "clusterNames": ["a"] }));
     let (all, there) = (pick_all(), [binding("a", Ready)]);
     let twice = [binding("a", Ready), binding("a", Ready)];
@@ -139,9 +139,9 @@ fn what_can_never_be_evicted_is_invalid() {
     }
 }
 
-/// The hub notes the UID of each eviction that it reads.
+/// The hub records the UID of each eviction that it reads, and a restored eviction has a new UID.
 #[test]
-fn an_eviction_from_a_backup_evicts_nothing() {
+fn eviction_restored_from_a_backup_is_invalid() {
     let marked = |uid: &str, mark: Option<&str>| {
         let mut eviction = eviction("a", true);
         eviction.metadata.uid = Some(uid.to_owned());
@@ -162,8 +162,8 @@ fn an_eviction_from_a_backup_evicts_nothing() {
 }
 
 #[test]
-fn who_is_available_and_who_has_failed() {
-    // A budget that leaves nothing: only clusters that don't count for it can be evicted.
+fn budget_counts_serving_clusters_and_exempts_failed_ones() {
+    // With this budget, only clusters that don't count towards it can be evicted.
     let none = budget(json!({ "maxUnavailable": 0 }));
     for (readiness, evicted) in [
         (Ready, false),
@@ -207,7 +207,7 @@ fn who_is_available_and_who_has_failed() {
 }
 
 #[test]
-fn the_state_of_the_binding() {
+fn only_bindings_that_were_bound_can_be_evicted() {
     for (state, previously_bound, evicted) in [
         (Bound, false, true),
         (Unscheduled, true, true),
@@ -241,8 +241,8 @@ fn the_state_of_the_binding() {
 }
 
 #[test]
-fn the_arithmetic() {
-    // PickN or PickAll; ready and other bindings; budget; how many may be evicted.
+fn budget_limits_the_number_of_evictions() {
+    // Columns: N for PickN, or `None` for PickAll; ready bindings; other bindings; budget; allowed evictions.
     let rows = [
         (Some(4), 4, 0, json!({ "maxUnavailable": 1 }), 1),
         (Some(4), 3, 1, json!({ "maxUnavailable": 1 }), 0),
@@ -254,7 +254,7 @@ fn the_arithmetic() {
         // More bindings than desired: all of them count.
         (Some(2), 2, 2, json!({ "maxUnavailable": 2 }), 0),
         (Some(2), 4, 0, json!({ "maxUnavailable": 2 }), 2),
-        // Fewer: the missing ones are unavailable.
+        // Fewer bindings than desired: the missing ones count as unavailable.
         (Some(4), 3, 0, json!({ "maxUnavailable": 1 }), 0),
         (Some(4), 3, 0, json!({ "maxUnavailable": 2 }), 1),
         (Some(4), 4, 0, json!({ "minAvailable": 3 }), 1),
@@ -294,7 +294,7 @@ fn the_arithmetic() {
             expected == 0,
             "row {row}"
         );
-        // Several evictions at once: only the allowed number, although one plan decides about all.
+        // One plan decides on all evictions, and still allows only this number.
         let verdicts = plan(&policy, &all, Some(&allowed), &refs);
         let gone = verdicts
             .iter()
@@ -304,7 +304,7 @@ fn the_arithmetic() {
 }
 
 #[test]
-fn a_budget_that_pick_all_has_no_use_for() {
+fn pick_all_rejects_max_unavailable_and_percentage_budgets() {
     let there = [binding("a", Ready), binding("b", Ready)];
     for unfit in [
         json!({ "maxUnavailable": 1 }),
@@ -330,7 +330,7 @@ fn a_budget_that_pick_all_has_no_use_for() {
 }
 
 #[test]
-fn the_oldest_goes_first() {
+fn oldest_eviction_is_executed_first() {
     let made = |cluster: &str, second: i64| {
         let mut eviction = eviction(cluster, true);
         eviction.metadata.creation_timestamp = Some(Time(at(second)));
@@ -362,7 +362,7 @@ fn the_oldest_goes_first() {
 }
 
 #[test]
-fn what_is_over_stays_over() {
+fn finished_eviction_is_never_executed_again() {
     let said = |conditions: Value| {
         let mut over = eviction("a", true);
         let list: Vec<Value> = conditions
@@ -391,13 +391,13 @@ fn what_is_over_stays_over() {
         let told = plan(&pick_all(), &there, None, &[&eviction]);
         assert_eq!(told.is_empty(), over, "{conditions}");
     }
-    // The binding was recorded before the hub died. It was deleted since, and there is a new one.
+    // The eviction recorded the binding before the hub died. That binding has since been deleted and replaced.
     let mut noted = said(json!({ "Valid": "True", "Executed": "Unknown" }));
     noted.status.as_mut().unwrap().evicting = Some("first".to_owned());
     let verdict = &plan(&pick_all(), &[binding("a", Ready)], None, &[&noted])[0];
     assert_eq!(verdict.outcome, Outcome::Executed);
     assert_eq!(verdict.why.message, "Evicted: so it was");
-    // Or its deletion was never requested: then the decision is made again.
+    // If the recorded binding still exists, its deletion was never requested, so the decision is made again.
     noted.status.as_mut().unwrap().evicting = Some("a".to_owned());
     let none = budget(json!({ "maxUnavailable": 0 }));
     let verdict = &plan(&pick_n(1), &[binding("a", Ready)], Some(&none), &[&noted])[0];
@@ -405,7 +405,7 @@ fn what_is_over_stays_over() {
 }
 
 #[test]
-fn only_who_waits_is_looked_at_again() {
+fn only_a_waiting_eviction_schedules_a_wake_up() {
     let there = [binding("a", Ready), binding("b", ReadyAt(at(NOW + 5)))];
     let budget = budget(json!({ "minAvailable": 1 }));
     for (waits, expected) in [(false, None), (true, Some(at(NOW + 5)))] {
@@ -421,18 +421,18 @@ fn only_who_waits_is_looked_at_again() {
     }
 }
 
-/// One thing that happens.
+/// An event in a random world.
 #[derive(Clone, Debug)]
 enum Step {
     /// A cluster changes to this state.
     Is(usize, Readiness),
-    /// An eviction is made.
+    /// An eviction is created for a cluster. The flag says whether it waits.
     Evict(usize, bool),
     /// A binding whose deletion was requested is gone.
     Gone(usize),
     /// The scheduler picks the cluster again.
     Picked(usize),
-    /// The hub loses everything that it has not written: its status writes since the last plan are lost.
+    /// The hub dies after its deletions, so its status writes are lost.
     Dies,
 }
 
@@ -470,7 +470,7 @@ struct World {
     budget: DisruptionBudgetSpec,
     there: Vec<There>,
     evictions: Vec<Eviction>,
-    /// The deleted binding, by the name of the eviction.
+    /// The name of each eviction, with the UID of the binding that it deleted.
     took: Vec<(String, String)>,
     made: usize,
 }
@@ -534,7 +534,7 @@ impl World {
         self.there.iter().filter(serves).count()
     }
 
-    /// Whether the budget is kept.
+    /// Whether the budget is satisfied.
     fn is_kept(&self) -> bool {
         let share = |value: &IntOrString| match value {
             IntOrString::Int(number) => usize::try_from(*number).unwrap(),
@@ -551,7 +551,7 @@ impl World {
         }
     }
 
-    /// Plans and carries out the plan. `dies`: nothing is written after the deletions.
+    /// Plans, and carries out the plan. If `dies` is true, nothing is written after the deletions.
     fn act(&mut self, dies: bool) {
         let before = self.there.clone();
         let views: Vec<EvictionBinding<'_>> = before
@@ -594,7 +594,7 @@ impl World {
                     .map(|c| c.build(&[], at(NOW))),
             );
         }
-        // Nobody is responsible for clusters that fail by themselves, only for evicted ones that were serving.
+        // Clusters can also fail by themselves, so check the budget only if a serving cluster was evicted.
         assert!(
             !costs || self.is_kept(),
             "a budget was broken: {:?}",
@@ -618,9 +618,9 @@ fn budgets() -> impl Strategy<Value = (Option<usize>, Value)> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(1000))]
 
-    /// The budget is kept in any case. Each eviction deletes at most one binding, even if the hub dies in between.
+    /// Each eviction also deletes at most one binding, even if the hub dies in between.
     #[test]
-    fn no_budget_is_broken((number, budget_) in budgets(), steps in steps(6)) {
+    fn random_evictions_never_violate_the_budget((number, budget_) in budgets(), steps in steps(6)) {
         let mut world = World::new(6, number, budget(budget_));
         for step in &steps {
             world.step(step);

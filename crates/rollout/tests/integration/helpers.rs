@@ -1,4 +1,4 @@
-//! Budgets, target counts and apply strategies.
+//! Tests budgets, target counts and apply strategies.
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::json;
@@ -30,7 +30,7 @@ fn binding(cluster: &str, state: BindingState, deleting: bool) -> RolloutBinding
 }
 
 #[test]
-fn budgets() {
+fn budget_percentages_round_up_and_invalid_values_use_the_default() {
     let rows = [
         (Some(number(3)), 10, 3),
         (Some(number(-3)), 10, 0),
@@ -57,7 +57,7 @@ fn budgets() {
 }
 
 #[test]
-fn targets() {
+fn target_count_follows_the_placement_type() {
     let bindings = [
         binding("a", Scheduled, false),
         binding("b", Bound, false),
@@ -92,7 +92,7 @@ fn targets() {
 }
 
 #[test]
-fn apply_strategies() {
+fn harmless_apply_strategy_changes_are_recognized() {
     let rows = [
         (
             json!({}),
@@ -148,7 +148,7 @@ fn apply_strategies() {
 }
 
 #[test]
-fn classes_carry_over() {
+fn status_class_maps_to_rollout_readiness() {
     use windlass_status::ready::Readiness as Class;
     let rows = [
         (Class::Ready, false, Readiness::Ready),
@@ -159,7 +159,7 @@ fn classes_carry_over() {
         (Class::Withheld, false, Readiness::Withheld),
         (Class::Failed(Stage::Overridden), false, Readiness::Refused),
         (Class::Failed(Stage::Applied), false, Readiness::Failed),
-        // Only a timeout counts as a failure there.
+        // Available fails only by a timeout.
         (Class::Failed(Stage::Available), false, Readiness::Failed),
         (Class::Failed(Stage::DiffReported), true, Readiness::Failed),
     ];

@@ -11,7 +11,7 @@ use windlass_rollout::{Readiness, RollingPlan, RollingView, RolloutBinding, plan
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 const LATER: Timestamp = Timestamp::constant(1_750_000_060, 0);
 
-/// A binding on the cluster of its own name.
+/// A binding whose cluster has the same name as the binding.
 fn binding(name: &str, state: BindingState, readiness: Readiness) -> RolloutBinding<'_> {
     RolloutBinding {
         name,
@@ -26,7 +26,7 @@ fn binding(name: &str, state: BindingState, readiness: Readiness) -> RolloutBind
     }
 }
 
-/// Its desired content is not known yet.
+/// Marks a binding whose desired content is not known yet.
 fn waiting(binding: RolloutBinding<'_>) -> RolloutBinding<'_> {
     RolloutBinding {
         waits: true,
@@ -39,7 +39,7 @@ fn old(name: &str, readiness: Readiness) -> RolloutBinding<'_> {
     binding(name, Bound, readiness)
 }
 
-/// Bound with the wanted content.
+/// Bound with the desired content.
 fn current(name: &str, readiness: Readiness) -> RolloutBinding<'_> {
     RolloutBinding {
         on_target: true,
@@ -88,7 +88,8 @@ fn plan(
     plan_rolling(&view, NOW)
 }
 
-/// A row: target, maxUnavailable, maxSurge, bindings; update, bind, remove, held.
+/// Plans with a target, maxUnavailable, maxSurge and bindings, and checks the lists `update`, `bind`, `remove` and
+/// `held`.
 #[track_caller]
 fn row(
     name: &str,
@@ -110,7 +111,7 @@ fn quarter(target: usize) -> (usize, IntOrString, IntOrString) {
 }
 
 #[test]
-fn scenarios_of_the_reference() {
+fn rolling_plan_handles_kubefleets_test_cases() {
     row(
         "1 Scheduled, nothing else: bound at once",
         quarter(1),
@@ -230,7 +231,7 @@ fn first_placement_binds_everything_at_once() {
 }
 
 #[test]
-fn a_change_rolls_within_the_budget() {
+fn change_rolls_out_within_max_unavailable() {
     let all = ["a", "b", "c", "d", "e"];
     row(
         "all ready: 25% of 5 is 2",
@@ -304,7 +305,7 @@ fn a_change_rolls_within_the_budget() {
 }
 
 #[test]
-fn unreachable_is_never_free() {
+fn unreachable_clusters_count_against_max_unavailable() {
     let names: Vec<String> = (0..100).map(|i| format!("c{i:02}")).collect();
     let fleet = |unreachable: usize| -> Vec<_> {
         let each = names.iter().enumerate();
@@ -315,14 +316,14 @@ fn unreachable_is_never_free() {
     assert_eq!(plan(100, budgets, &fleet(50)).update, Vec::<String>::new());
     // Half of the fleet reconnects: only as many as the budget allows change.
     assert_eq!(plan(100, budgets, &fleet(0)).update.len(), 25);
-    // They count as unavailable, and use 5 of 25.
+    // Unreachable clusters count as unavailable, so they use 5 of the 25 slots.
     assert_eq!(plan(100, budgets, &fleet(5)).update, names[..25]);
     assert_eq!(plan(100, budgets, &fleet(25)).update, names[..25]);
     assert_eq!(plan(100, budgets, &fleet(26)).update, Vec::<String>::new());
 }
 
 #[test]
-fn removal_costs_only_what_is_available() {
+fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     let none: [&[&str]; 4] = [&[], &[], &[], &[]];
     row(
         "to zero while nothing is ready",
@@ -391,7 +392,7 @@ fn removal_costs_only_what_is_available() {
 }
 
 #[test]
-fn what_can_not_be_said_yet_holds_up_no_other() {
+fn binding_with_unknown_content_does_not_block_others() {
     row(
         "it stays, though it would move in every class",
         (3, number(3), number(3)),
@@ -448,7 +449,7 @@ fn what_can_not_be_said_yet_holds_up_no_other() {
 }
 
 #[test]
-fn moving_house() {
+fn replacing_clusters_respects_max_surge_and_max_unavailable() {
     let olds = |r| {
         [
             unscheduled("a", r),
@@ -507,7 +508,7 @@ fn moving_house() {
 }
 
 #[test]
-fn waiting_periods() {
+fn rollout_continues_when_the_unavailable_period_ends() {
     let subject = [
         current("a", ReadyAt(LATER)),
         old("b", Ready),
@@ -526,7 +527,7 @@ fn waiting_periods() {
     let then = plan_rolling(&view, LATER);
     assert_eq!(then.update, ["b"]);
     assert_eq!(then.wake_at, None);
-    // Nothing waits: no wake-up.
+    // If no binding waits, there is no wake-up.
     let settled = plan(1, budgets, &[current("a", ReadyAt(LATER))]);
     assert_eq!(settled, RollingPlan::default());
     let past = NOW - SignedDuration::from_secs(1);
@@ -534,7 +535,7 @@ fn waiting_periods() {
 }
 
 #[test]
-fn two_bindings_of_a_cluster() {
+fn binding_waits_while_its_cluster_has_another_binding() {
     row(
         "an update waits for the deletion of another",
         (1, number(1), number(1)),
@@ -553,7 +554,7 @@ fn two_bindings_of_a_cluster() {
 }
 
 #[test]
-fn a_cluster_that_refuses_costs_the_others_nothing() {
+fn cluster_that_refuses_its_content_uses_no_budget() {
     let one = |target| (target, number(1), number(1));
     row(
         "the others move one at a time",
@@ -608,7 +609,7 @@ fn a_cluster_that_refuses_costs_the_others_nothing() {
 }
 
 #[test]
-fn a_cluster_from_which_something_is_withheld_serves_and_has_had_its_turn() {
+fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
     let one = || (3, number(1), number(1));
     row(
         "the others wait: what can't be placed may be placed after all, and then at once",

@@ -1,4 +1,4 @@
-//! Health: for each override, a case where it applies and one where it does not, and results that it never changes.
+//! Tests health. Each override has a case where it applies and one where it does not.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeSet;
@@ -38,7 +38,7 @@ fn check(rows: Vec<Row>) {
     }
 }
 
-/// An object with these conditions: type, status, reason.
+/// An object with these conditions, each as type, status and reason.
 fn says(list: &[(&str, &str, &str)]) -> Value {
     let conditions: Vec<Value> = list
         .iter()
@@ -47,14 +47,14 @@ fn says(list: &[(&str, &str, &str)]) -> Value {
     json!({"status": {"conditions": conditions}})
 }
 
-/// Of generation 2, with one condition of generation `of`.
+/// An object of generation 2, with one condition whose observed generation is `of`.
 fn condition_of(kind: &str, status: &str, of: i64) -> Value {
     json!({"metadata": {"generation": 2}, "status": {"conditions": [
         {"type": kind, "status": status, "reason": "R", "observedGeneration": of}]}})
 }
 
 #[test]
-fn built_in_kinds() {
+fn jobs_pods_services_and_claims_are_stricter_than_kstatus() {
     use Override::{ClaimLost, JobMustComplete, LoadBalancerAddress, PodFailed};
     let started = json!({"status": {"startTime": "2026-01-01T00:00:00Z"}});
     let phase = |phase: &str| json!({"status": {"phase": phase}});
@@ -222,7 +222,7 @@ fn built_in_kinds() {
 }
 
 #[test]
-fn custom_resources() {
+fn custom_resource_health_follows_its_conditions() {
     use Override::{Degraded, NotAvailable, NotReported, StaleCondition};
     let ours = "addons.windlass.dev/v1alpha1";
     let broken = [("Degraded", "True", "Lost"), ("Ready", "False", "R")];
@@ -425,7 +425,7 @@ fn custom_resources() {
 }
 
 #[test]
-fn where_no_override_is_asked() {
+fn overrides_skip_deleted_unobserved_and_unreadable_objects() {
     let pod = |metadata: Value| json!({"metadata": metadata, "status": {"phase": "Failed", "observedGeneration": 1}});
     let deleted = json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
     let unseen = "LatestGenerationNotObserved";
@@ -489,9 +489,9 @@ fn an_observed_generation_may_be_a_string_of_digits() {
     }
 }
 
-/// Which objects' own status determines the availability of a placement.
+/// The status of a tracked object determines the availability of its placement.
 #[test]
-fn who_is_tracked() {
+fn only_custom_resources_that_report_readiness_are_tracked() {
     let says = |kind: &str| says(&[(kind, "False", "")]);
     let odd = |conditions: Value| json!({"status": {"conditions": conditions}});
     let rows = [
@@ -596,7 +596,7 @@ fn who_is_tracked() {
 }
 
 #[test]
-fn what_is_said_of_it() {
+fn health_message_explains_why_an_object_is_not_ready() {
     let said = |object: Value| assess(&object, now()).why();
     let with = |condition: Value| {
         json!({"apiVersion": "x.io/v1", "kind": "Foo", "metadata": {"generation": 2},
@@ -627,7 +627,7 @@ fn what_is_said_of_it() {
 }
 
 #[test]
-fn zero() {
+fn scaled_to_zero_needs_ready_true_with_that_reason() {
     for (status, reason, expected) in [
         ("True", "ScaledToZero", true),
         ("True", "RuntimeReady", false),
@@ -638,9 +638,9 @@ fn zero() {
     }
 }
 
-/// For all recorded objects: an override never improves the result.
+/// Checks all recorded objects.
 #[test]
-fn an_override_never_makes_better() {
+fn override_only_ever_worsens_the_kstatus_result() {
     let recorded = [
         include_str!("../kstatus/vectors.jsonl"),
         include_str!("../kstatus/found.jsonl"),

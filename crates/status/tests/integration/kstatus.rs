@@ -1,4 +1,4 @@
-//! kstatus: the library's results for recorded objects, and properties of any object.
+//! Compares kstatus with the Go library's results for recorded objects, and tests properties of any object.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use jiff::{SignedDuration, Timestamp};
@@ -61,7 +61,7 @@ fn ours(object: &Value) -> (String, String) {
 }
 
 #[test]
-fn the_recorded_verdicts_of_the_library() {
+fn verdicts_match_the_recorded_results_of_the_go_library() {
     let vectors = lines(include_str!("../kstatus/vectors.jsonl"));
     let expected = lines(include_str!("../kstatus/expected.jsonl"));
     assert_eq!((vectors.len(), expected.len()), (147, 147));
@@ -82,9 +82,9 @@ fn the_recorded_verdicts_of_the_library() {
     assert!(different.is_empty(), "{}", different.join("\n"));
 }
 
-/// The library's results for cases that a short rule leaves open, and for cases that `hack/kstatus-fuzz` has found.
+/// These are the cases that the documented rules leave open, and those that `hack/kstatus-fuzz` has found.
 #[test]
-fn the_corners_of_the_rules() {
+fn edge_cases_match_the_go_library() {
     let vectors = lines(include_str!("../kstatus/found.jsonl"));
     assert!(vectors.len() > 60);
     let different: Vec<String> = vectors
@@ -98,7 +98,7 @@ fn the_corners_of_the_rules() {
 
 proptest! {
     #[test]
-    fn any_object_has_one_verdict(object in object(), other in "[a-z0-9]{0,8}") {
+    fn verdict_is_deterministic_and_ignores_the_api_version(object in object(), other in "[a-z0-9]{0,8}") {
         let verdict = compute(&object, now());
         prop_assert_eq!(&verdict, &compute(&object.clone(), now()));
         let has_reason = matches!(verdict.status, Status::InProgress | Status::Failed);
@@ -116,13 +116,13 @@ proptest! {
     }
 
     #[test]
-    fn any_value_has_a_verdict(value in junk(), at in any::<i32>()) {
+    fn arbitrary_json_gets_a_deterministic_verdict(value in junk(), at in any::<i32>()) {
         let now = Timestamp::from_second(i64::from(at)).unwrap();
         prop_assert_eq!(compute(&value, now), compute(&value, now));
     }
 }
 
-/// Values of every type.
+/// Arbitrary JSON values.
 fn junk() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
         Just(Value::Null),

@@ -1,4 +1,4 @@
-//! The processing clock: its table, row by row, and properties that always hold.
+//! Tests the processing clock with a table of cases, and with random histories.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use jiff::{SignedDuration, Timestamp};
@@ -59,7 +59,7 @@ fn ready() -> BindingStatus {
     report(&Stage::APPLY, None, 0)
 }
 
-/// The clock has been running for `digest` since then. There is no other report.
+/// A status whose clock has been running for the digest of `of` since `since`. It has no conditions.
 fn running(of: &str, since: i64) -> BindingStatus {
     BindingStatus {
         processing_since: Some(Time(at(since))),
@@ -92,7 +92,7 @@ struct Row {
     wake: Wake,
 }
 
-/// In progress all the time, reachable, and just past the limit.
+/// The default row: the cluster was in progress and reachable the whole time, and has just reached the timeout.
 fn row(about: &'static str) -> Row {
     Row {
         about,
@@ -278,7 +278,7 @@ fn rows_of_limits() -> Vec<Row> {
 }
 
 #[test]
-fn the_clock() {
+fn processing_clock_starts_stops_and_times_out_as_specified() {
     for row in rows_of_starts().into_iter().chain(rows_of_limits()) {
         let facts = Facts {
             previous: &row.previous,
@@ -301,7 +301,7 @@ fn the_clock() {
         assert_eq!(of, expected.as_deref(), "{}", row.about);
         assert_eq!(has_timed_out(&told), row.late, "{}", row.about);
         assert_eq!(wake, row.wake, "{}", row.about);
-        // Computed again at once, the result is the same.
+        // Applying the timeout a second time gives the same result.
         let mut again = row.new.clone();
         let next = Facts {
             previous: &told,
@@ -312,9 +312,8 @@ fn the_clock() {
     }
 }
 
-/// The message, and its condition.
 #[test]
-fn the_first_condition_that_is_not_true_says_so() {
+fn timeout_is_reported_on_the_first_condition_that_is_not_true() {
     for (chain, open, said, since) in [
         (
             &Stage::APPLY[..],
@@ -375,7 +374,7 @@ fn the_first_condition_that_is_not_true_says_so() {
         let message =
             format!("Not ready within 1m40s (the placement's spec.strategy.timeout): {said}");
         assert_eq!(told.message, message);
-        // The time moves only with the status.
+        // The transition time changes only with the status.
         assert_eq!(told.last_transition_time.0, at(since), "{message}");
     }
 }
@@ -393,7 +392,7 @@ fn a_cluster_is_reachable_since_it_became_healthy() {
     assert_eq!(reachable_since(&MemberCluster::default()), None);
 }
 
-/// The facts about a cluster that the test knows without the clock.
+/// The test's own record of a cluster, independent of the clock.
 struct Truth {
     reachable_since: Option<i64>,
     heard: i64,
@@ -405,7 +404,7 @@ struct Truth {
 proptest! {
     /// No cluster times out before its full time has passed, and every reachable one eventually does.
     #[test]
-    fn whatever_happens(steps in proptest::collection::vec((0..9_u8, 1..60_i64), 1..80)) {
+    fn cluster_times_out_only_after_its_full_reachable_time(steps in proptest::collection::vec((0..9_u8, 1..60_i64), 1..80)) {
         let mut now = 1000;
         let mut truth = Truth { reachable_since: Some(now), heard: now, open_since: None, version: 0 };
         let mut status = BindingStatus::default();
@@ -417,11 +416,11 @@ proptest! {
                 1 => truth.reachable_since = truth.reachable_since.or(Some(now)),
                 2 => { truth.version += 1; truth.open_since = Some(now); }
                 3 => truth.open_since = None,
-                // A restart of the hub, or nothing.
+                // The hub restarts, or nothing happens, so no status is computed.
                 4 => is_told = false,
                 _ => truth.open_since = truth.open_since.or(Some(now)),
             }
-            // A network partition that nobody has noticed yet.
+            // Event 8 is a network partition that nobody has noticed yet.
             if truth.reachable_since.is_some() && kind != 8 {
                 truth.heard = now;
             }

@@ -1,4 +1,4 @@
-//! Tables of transitions that cause events, and of those that don't.
+//! Tests which status transitions cause events.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::collections::BTreeMap;
@@ -87,7 +87,7 @@ fn check(rows: &[(&str, &str, &[&str])]) {
 }
 
 #[test]
-fn news_of_placements() {
+fn scheduling_rollout_and_deletion_changes_cause_placement_events() {
     const EXTERNAL: &str = "RolloutStarted=Unknown/RolloutControlledByExternalController";
     check(&[
         // Scheduling.
@@ -174,7 +174,7 @@ fn news_of_placements() {
 }
 
 #[test]
-fn news_of_one_cluster() {
+fn new_failure_on_a_cluster_causes_one_warning() {
     check(&[
         (
             "a:Applied=Unknown/Wait",
@@ -214,9 +214,9 @@ fn news_of_one_cluster() {
     ]);
 }
 
-/// Progress towards availability causes no event. Lost availability and failures do.
+/// Progress towards availability causes no event.
 #[test]
-fn news_of_availability() {
+fn lost_availability_and_failed_objects_cause_warnings() {
     const READY: &str = "a:index=1 a:Available=True/Ready";
     const SOON: &str =
         "a:index=1 a:Available=False/NotAllWorkAreAvailable a:object=ManifestNotAvailableYet";
@@ -242,7 +242,7 @@ fn news_of_availability() {
 }
 
 #[test]
-fn many_clusters_are_named_up_to_a_limit() {
+fn events_beyond_the_cluster_limit_are_summarized() {
     let words = |status: &str| -> String {
         (0..NAMED + 7)
             .map(|n| format!("c{n:02}:Applied={status}/Refused "))
@@ -260,7 +260,7 @@ fn many_clusters_are_named_up_to_a_limit() {
 }
 
 #[test]
-fn news_of_member_clusters() {
+fn join_health_and_credential_changes_cause_member_events() {
     let rows = [
         (
             "",

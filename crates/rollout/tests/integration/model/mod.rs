@@ -16,7 +16,7 @@ use windlass_rollout::RollingPlan;
 
 use self::world::{KINDS, Quality, World};
 
-/// Number of worlds without that setting.
+/// The default number of worlds.
 const WORLDS: u32 = 400;
 
 fn config() -> ProptestConfig {
@@ -28,7 +28,7 @@ fn config() -> ProptestConfig {
     }
 }
 
-/// Sometimes there is a limit, because a rollout must not depend on timeouts to finish.
+/// Only some worlds have a timeout, because a rollout must not depend on one to finish.
 fn timeouts() -> impl Strategy<Value = Option<SignedDuration>> {
     prop_oneof![
         Just(None),
@@ -38,7 +38,7 @@ fn timeouts() -> impl Strategy<Value = Option<SignedDuration>> {
 }
 
 #[test]
-fn never_more_than_the_budget_and_always_to_the_end() {
+fn rollout_stays_within_the_budget_and_always_finishes() {
     let (worlds, steps, events) = (Cell::new(0_usize), Cell::new(0_usize), Cell::new(0_usize));
     let sizes = (1..9_usize, 0..4_usize, 1..4_usize, 0..4_usize);
     let happens = vec((0..KINDS, any::<u16>()), 0..150);
@@ -74,7 +74,7 @@ fn never_more_than_the_budget_and_always_to_the_end() {
     );
 }
 
-/// Plans, and tells how many of the members with an even number move.
+/// Plans, and returns how many of the even-numbered members are updated.
 fn of_the_half(world: &mut World) -> usize {
     let plan = world.settle();
     let half = world.bindings.iter().filter(|b| b.member % 2 == 0);
@@ -86,7 +86,7 @@ proptest! {
 
     /// Half the fleet is unreachable for longer than the timeout, with some clusters in progress, and comes back.
     #[test]
-    fn reconnecting_half_a_fleet_moves_no_more_than_the_budget(
+    fn reconnecting_half_a_fleet_stays_within_the_budget(
         wanted in 2..24_usize,
         max_unavailable in 0..12_usize,
         ready in vec(any::<bool>(), 24),
@@ -110,7 +110,7 @@ proptest! {
         }
         world.pass(away);
         world.settle();
-        // All of them want to move.
+        // A new version makes all clusters outdated.
         world.versions.push(Quality::Good);
         let mut moved = 0;
         moved += of_the_half(&mut world);
@@ -131,7 +131,7 @@ proptest! {
     }
 
     #[test]
-    fn without_unavailability_clusters_can_still_be_replaced(
+    fn clusters_can_be_replaced_with_max_unavailable_zero(
         wanted in 1..6_usize,
         max_surge in 1..4_usize,
         swaps in vec((any::<u16>(), any::<u16>()), 0..12),
@@ -157,7 +157,7 @@ proptest! {
     }
 
     #[test]
-    fn order_does_not_matter(
+    fn binding_order_does_not_change_the_plan(
         events in vec((0..KINDS, any::<u16>()), 0..60),
         timeout in timeouts(),
         turn in any::<usize>(),
@@ -176,9 +176,10 @@ proptest! {
     }
 }
 
-/// Two clusters can't get their content, and one of them gets another chance. More than one slot remains.
+/// Two clusters can't get their content, and one of them is retried while more than one slot is free. `settle` checks
+/// the budget.
 #[test]
-fn a_second_chance_takes_no_more_than_its_place() {
+fn retrying_a_refused_cluster_stays_within_the_budget() {
     let mut world = World::new(6, 3, 2, 0);
     world.settle();
     let happens = [

@@ -44,7 +44,7 @@ enum Answer {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Said {
     Nothing,
-    /// Available, when the binding had been changed so often.
+    /// Available, with the binding's change count at that time.
     Available(usize),
     Unavailable,
 }
@@ -56,11 +56,11 @@ pub struct Member {
     up: bool,
     /// Since when the hub sees it as reachable; none while it does not.
     known_up: Option<Timestamp>,
-    /// When the hub last heard of it.
+    /// When the hub last heard from it.
     heard: Timestamp,
-    /// Whether the resources are serving there, whether or not anybody knows.
+    /// Whether the resources are really serving there, regardless of what the hub knows.
     serving: bool,
-    /// They are not serving because of an update or removal by the hub.
+    /// Whether an update or removal by the hub has stopped the resources from serving.
     disturbed: bool,
     /// Its desired content is not known yet.
     waits: bool,
@@ -74,24 +74,24 @@ pub struct Binding {
     deleting: bool,
     was_bound: bool,
     version: usize,
-    /// Last report; what is shown while the member is reachable.
+    /// The last report, which counts while the member is reachable.
     pub report: Readiness,
-    /// With its processing clock, and whether that took too long.
+    /// Holds the processing clock, and whether it has timed out.
     status: BindingStatus,
-    /// Whether the member has received it. This waits while the member is unreachable.
+    /// Whether the member has received the content. That is delayed while the member is unreachable.
     delivered: bool,
-    /// How often it was changed.
+    /// How many times the binding was changed.
     changes: usize,
     said: Said,
 }
 
 impl Binding {
-    /// Of what it asks for.
+    /// The digest of its desired content.
     fn digest(&self) -> Digest {
         Digest::of_bytes(&self.changes.to_le_bytes())
     }
 
-    /// Whether that took too long.
+    /// Whether its current content has timed out.
     fn is_late(&self) -> bool {
         running_since(&self.status, self.digest()).is_some() && has_timed_out(&self.status)
     }
@@ -106,11 +106,11 @@ pub struct World {
     wanted: usize,
     max_unavailable: usize,
     timeout: Option<SignedDuration>,
-    /// How often was planned.
+    /// The number of plans so far.
     pub steps: usize,
     max_surge: usize,
     serial: usize,
-    /// The clusters never change, so every disturbed one counts for the budget.
+    /// Whether the set of clusters has never changed. Every disturbed cluster then counts towards the budget.
     in_place: bool,
 }
 
@@ -145,7 +145,7 @@ impl World {
         world
     }
 
-    /// How long a cluster that answers may take.
+    /// Sets the timeout of reachable clusters.
     pub fn with_timeout(mut self, timeout: Option<SignedDuration>) -> Self {
         self.timeout = timeout;
         self
@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// Connects a member, or cuts it off.
+    /// Connects or disconnects a member.
     pub fn connect(&mut self, member: usize, up: bool) {
         self.members[member].up = up;
         if up {
@@ -268,12 +268,12 @@ impl World {
         }
     }
 
-    /// Time passes.
+    /// Advances the time.
     pub fn pass(&mut self, seconds: i64) {
         self.now += SignedDuration::from_secs(seconds);
     }
 
-    /// The hub looks at every binding.
+    /// The hub reconciles every binding.
     pub fn look_at_all(&mut self) {
         for index in 0..self.bindings.len() {
             self.look(index);
@@ -385,7 +385,7 @@ impl World {
         }
     }
 
-    /// Plans, checks and acts.
+    /// Plans, carries out the plan, and checks the budgets.
     pub fn step(&mut self) -> RollingPlan {
         self.steps += 1;
         let plan = self.plan();
@@ -450,7 +450,7 @@ impl World {
         plan
     }
 
-    /// Only one step, because the first one uses the whole budget.
+    /// Reconciles and steps. Checks that a second step does nothing, because the first one uses the whole budget.
     pub fn settle(&mut self) -> RollingPlan {
         self.look_at_all();
         let first = self.step();
@@ -499,7 +499,7 @@ impl World {
         };
     }
 
-    /// Nothing was sent. The message depends on the known state of the cluster.
+    /// Reports that nothing was sent. The readiness depends on the known state of the cluster.
     fn refuse(&mut self, index: usize, serving: Readiness, nothing: Readiness) {
         let b = &mut self.bindings[index];
         (b.said, b.report) = match b.said {
@@ -581,7 +581,7 @@ impl World {
                 6 | 7 => Quality::Patchy,
                 _ => Quality::Unplaceable,
             }),
-            // Of its own accord.
+            // The running content breaks by itself.
             10 => self.suffer(
                 pick,
                 if index.is_multiple_of(2) {
@@ -609,7 +609,7 @@ impl World {
             }
             18 => self.notice(),
             19 => self.pass(200),
-            // The hub was not running when it became connected.
+            // The member connects, and the hub doesn't notice because it is not running.
             20 => self.connect(index % size, true),
             _ => {
                 if self.wanted < size {
@@ -619,8 +619,8 @@ impl World {
         }
     }
 
-    /// From now on everything works: all members are reachable, and the desired version is good. What old versions
-    /// have left behind stays.
+    /// From now on everything works: all members are reachable, and the desired version is good. Failures of old
+    /// versions stay until they are replaced.
     pub fn heal(&mut self) {
         for i in 0..self.members.len() {
             self.connect(i, true);

@@ -28,7 +28,7 @@ pub const NEW: &str = "p-1-snapshot";
 /// UID of the run.
 pub const UID: &str = "run-uid";
 
-/// A binding.
+/// A binding, with the state that its cluster reports.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Binding {
     pub name: String,
@@ -57,12 +57,12 @@ pub struct Fleet {
     pub waits: Option<String>,
     pub unfulfilled: Option<String>,
     pub superseded_by: Option<String>,
-    /// Index to roll out, or the indexes that there are.
+    /// The index to roll out, or the available indexes if it is missing.
     pub snapshot: Result<u64, Vec<u64>>,
     pub overrides: BTreeMap<String, Vec<String>>,
 }
 
-/// One write.
+/// One write of a plan.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Write {
     Discard(String),
@@ -80,14 +80,14 @@ pub fn condition(type_: &str, status: Status, reason: &str, message: &str) -> Co
         reason: reason.to_owned(),
         message: message.to_owned(),
         observed_generation: None,
-        // Of a while ago.
+        // Old enough for a failure to count.
         last_transition_time: Time(START - SignedDuration::from_secs(60)),
     }
 }
 
 impl Fleet {
-    /// Clusters with the name of their stage and a number, labelled `stage: S`, all healthy with the old version, and
-    /// a strategy with these stages. Each row has the fields of a stage without its name and selector.
+    /// Builds a fleet from stages, each with its name, its number of clusters, and its other fields. The clusters of
+    /// stage `a` are named `a1`, `a2` and so on, have the label `stage: a`, and are healthy with the old version.
     pub fn new(stages: &[(&str, usize, Value)]) -> Self {
         let mut fleet = Self::empty();
         let mut list = Vec::new();
@@ -105,7 +105,7 @@ impl Fleet {
         fleet
     }
 
-    /// No cluster, no strategy.
+    /// A fleet without clusters or a strategy.
     pub fn empty() -> Self {
         let mut run = UpdateRun::new(
             "r",
@@ -189,7 +189,7 @@ impl Fleet {
         });
     }
 
-    /// The placement no longer chooses a cluster.
+    /// The placement no longer selects a cluster.
     pub fn unselect(&mut self, cluster: &str) {
         self.selected.remove(cluster);
         for binding in &mut self.bindings {
@@ -204,7 +204,7 @@ impl Fleet {
         all.find(|b| b.spec.target_cluster == cluster).unwrap()
     }
 
-    /// Clusters that ask for a snapshot.
+    /// The clusters whose bindings name a snapshot.
     pub fn asking(&self, snapshot: &str) -> Vec<&str> {
         let asking = self
             .bindings
@@ -217,7 +217,7 @@ impl Fleet {
         self.now += SignedDuration::from_secs(seconds);
     }
 
-    // What clusters do.
+    // Reports from clusters.
 
     pub fn works(&mut self, clusters: &[&str]) {
         for cluster in clusters {
@@ -253,7 +253,7 @@ impl Fleet {
         self.binding(cluster).readiness = Readiness::Unreachable;
     }
 
-    // What the hub does.
+    // Actions of the hub.
 
     pub fn initialize(&self) -> Init {
         let members: Vec<Member<'_>> = self.members();
@@ -384,7 +384,7 @@ impl Fleet {
         }
     }
 
-    /// A request of this run.
+    /// Creates an approval request of this run.
     pub fn request(&mut self, name: &str, stage: &str) {
         let spec = windlass_api::run::ApprovalRequestSpec {
             parent_stage_rollout: "r".to_owned(),
@@ -447,7 +447,7 @@ impl Fleet {
         panic!("no end: {:#?}", self.run.status);
     }
 
-    // What is to be read.
+    // Accessors for assertions.
 
     pub fn status(&self) -> &UpdateRunStatus {
         self.run.status.as_ref().unwrap()
@@ -469,7 +469,7 @@ impl Fleet {
         all.find(|cluster| cluster.cluster_name == name).unwrap()
     }
 
-    /// "Progressing True UpdateRunProgressing", or "none".
+    /// The status and reason of a run's condition, such as "True UpdateRunProgressing", or "none".
     pub fn says(&self, type_: RunCondition) -> String {
         says(self.status().conditions.as_ref(), type_)
     }

@@ -31,7 +31,7 @@ fn task(fleet: &Fleet, at: usize) -> TaskStatus {
 }
 
 #[test]
-fn an_approval_before_a_stage() {
+fn stage_starts_only_after_its_approval() {
     let mut fleet = Fleet::new(&[("a", 2, before())]).begun();
     let plan = fleet.plan();
     let name = "r-before-a".to_owned();
@@ -72,7 +72,7 @@ fn an_approval_before_a_stage() {
 }
 
 #[test]
-fn who_approved_is_told_where_it_is_recorded() {
+fn approval_message_names_the_recorded_approver() {
     let mut fleet = Fleet::new(&[("a", 1, before())]).begun();
     fleet.pass();
     fleet.approve("r-before-a");
@@ -84,9 +84,8 @@ fn who_approved_is_told_where_it_is_recorded() {
     );
 }
 
-/// What counts as an answer.
 #[test]
-fn answers() {
+fn only_a_current_or_accepted_approval_starts_the_stage() {
     type Change = fn(&mut Fleet);
     let rows: &[(&str, Change, bool)] = &[
         ("none", |_| {}, false),
@@ -132,7 +131,7 @@ fn answers() {
 }
 
 #[test]
-fn an_approval_that_was_accepted_can_not_be_taken_back() {
+fn accepted_approval_cannot_be_withdrawn() {
     let mut fleet = Fleet::new(&[("a", 1, before())]).begun();
     fleet.pass();
     fleet.approve("r-before-a");
@@ -154,7 +153,7 @@ fn an_approval_that_was_accepted_can_not_be_taken_back() {
 }
 
 #[test]
-fn a_request_that_is_deleted_is_made_again() {
+fn deleted_approval_request_is_recreated() {
     let mut fleet = Fleet::new(&[("a", 1, before())]).begun();
     fleet.pass();
     fleet.requests.clear();
@@ -166,7 +165,7 @@ fn a_request_that_is_deleted_is_made_again() {
 
 /// An approval for an earlier run of the same name does not count for this run.
 #[test]
-fn a_request_of_an_earlier_run() {
+fn approval_request_of_an_earlier_run_is_replaced() {
     type Change = fn(&mut Fleet);
     let owner = |uid: &str| {
         let text = json!({"apiVersion": "v1", "kind": "X", "name": "r", "uid": uid});
@@ -213,7 +212,7 @@ fn a_request_of_an_earlier_run() {
 }
 
 #[test]
-fn a_request_about_something_else_ends_the_run() {
+fn approval_request_for_another_stage_fails_the_run() {
     let mut fleet = Fleet::new(&[("a", 1, before())]).begun();
     fleet.request("r-before-a", "b");
     fleet.pass();
@@ -226,7 +225,7 @@ fn a_request_about_something_else_ends_the_run() {
 
 /// Both tasks after a stage are checked each time, in whatever order they finish.
 #[test]
-fn tasks_after_a_stage() {
+fn next_stage_waits_for_all_after_stage_tasks() {
     let mut fleet = Fleet::new(&[("a", 1, after()), ("b", 1, json!({}))]).begun();
     fleet.pass();
     assert!(fleet.requests.is_empty(), "not asked for before its time");
@@ -243,7 +242,7 @@ fn tasks_after_a_stage() {
     assert_eq!(says(stage, Progressing), "False StageUpdatingWaiting");
     assert_eq!(fleet.plan().wake_at, Some(until));
 
-    // The approval first.
+    // The approval comes first.
     let mut early = fleet.clone();
     early.approve("r-after-a");
     assert!(early.pass().is_empty());
@@ -268,7 +267,7 @@ fn tasks_after_a_stage() {
     );
     assert_eq!(stage.end_time.as_ref().unwrap().0, until);
 
-    // The wait first.
+    // The wait time elapses first.
     fleet.now = until;
     assert!(fleet.pass().is_empty());
     assert_eq!(
@@ -283,7 +282,7 @@ fn tasks_after_a_stage() {
 /// The wait time starts when this run has finished the last cluster of the stage. Neither a stop nor a restart of the
 /// hub extends it.
 #[test]
-fn a_wait_survives_stop_and_restart() {
+fn timed_wait_keeps_its_deadline_across_stop_and_resume() {
     use windlass_api::run::RunState::{Run, Stop};
     let wait = json!({
         "maxConcurrency": 2,
@@ -317,7 +316,7 @@ fn a_wait_survives_stop_and_restart() {
 }
 
 #[test]
-fn a_stage_without_a_cluster_has_no_gates() {
+fn empty_stage_skips_its_tasks() {
     let mut gates = before();
     gates
         .as_object_mut()
@@ -328,9 +327,8 @@ fn a_stage_without_a_cluster_has_no_gates() {
     assert!(fleet.requests.is_empty());
 }
 
-/// Each stage has its own approval request.
 #[test]
-fn an_approval_opens_one_gate() {
+fn each_stage_needs_its_own_approval() {
     let mut fleet = Fleet::new(&[("a", 1, before()), ("b", 1, before())]).begun();
     fleet.pass();
     fleet.approve("r-before-a");

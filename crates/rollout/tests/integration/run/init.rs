@@ -1,4 +1,4 @@
-//! The start of a run.
+//! Tests the initialization of a run.
 
 use std::collections::BTreeMap;
 
@@ -21,9 +21,9 @@ fn one_stage(fields: Value) -> Fleet {
     Fleet::new(&[("a", 2, fields)])
 }
 
-/// Faults that the author of the run must fix: the run has ended, and reports the fault.
+/// These are faults that the author of the run must fix. The run ends, and reports the fault.
 #[test]
-fn what_ends_a_run_before_it_begins() {
+fn invalid_run_fails_initialization_with_a_reason() {
     type Change = fn(&mut Fleet);
     let rows: &[(&str, Change, &str)] = &[
         (
@@ -198,7 +198,7 @@ fn what_ends_a_run_before_it_begins() {
         assert!(status.stages_status.is_none(), "{name}");
         fleet.run.status = Some(*status);
         assert!(is_over(&fleet.run) && !is_initialized(&fleet.run), "{name}");
-        // There is no other attempt, and nothing changes.
+        // The run is not retried, and nothing changes.
         let plan = fleet.plan();
         assert!(
             plan.moves.is_empty() && fleet.writes(&plan).is_empty(),
@@ -208,7 +208,7 @@ fn what_ends_a_run_before_it_begins() {
 }
 
 #[test]
-fn ten_clusters_in_no_stage_are_named() {
+fn error_names_at_most_ten_clusters_without_a_stage() {
     let mut fleet = Fleet::new(&[("a", 12, json!({}))]);
     fleet.strategy(json!({"stages": []}));
     let status = fleet.initialize().into_status();
@@ -218,9 +218,9 @@ fn ten_clusters_in_no_stage_are_named() {
     );
 }
 
-/// If something will exist in a moment, the run waits for it, which is not a failure.
+/// A prerequisite that will exist in a moment is not a failure.
 #[test]
-fn what_a_run_waits_for() {
+fn initialization_waits_until_the_placement_is_ready() {
     let mut fleet = one_stage(json!({}));
     fleet.waits = Some("binding b-a1 follows an older policy".into());
     // In the meantime, other faults are not reported either.
@@ -236,7 +236,7 @@ fn what_a_run_waits_for() {
     fleet.run.status = Some(*status.clone());
     assert!(!is_over(&fleet.run) && !is_initialized(&fleet.run));
     assert!(fleet.writes(&fleet.plan()).is_empty());
-    // The same again is no change.
+    // Initializing again changes nothing.
     fleet.later(60);
     assert_eq!(fleet.initialize(), Init::Waits(status));
     let mut ready = one_stage(json!({}));
@@ -248,7 +248,7 @@ fn what_a_run_waits_for() {
 }
 
 #[test]
-fn what_is_fixed() {
+fn initialization_records_snapshots_strategy_stages_and_tasks() {
     let mut fleet = one_stage(json!({
         "beforeStageTasks": [{"type": "Approval"}],
         "afterStageTasks": [{"type": "TimedWait", "waitTime": "1h"}, {"type": "Approval"}],
@@ -296,7 +296,7 @@ fn what_is_fixed() {
 }
 
 #[test]
-fn the_order_in_a_stage() {
+fn stage_sorts_clusters_by_label_and_then_by_name() {
     let rank = |fleet: &mut Fleet, cluster: &str, rank: &str| {
         let labels = fleet.members.get_mut(cluster).unwrap();
         labels.insert("rank".into(), rank.into());
@@ -323,7 +323,7 @@ fn the_order_in_a_stage() {
     assert!(clusters(&fleet, "none").is_empty());
 }
 
-/// Clusters whose data is as long as possible, or of the usual length.
+/// A fleet whose names and overrides are as long as possible if `worst` is true, and otherwise of the usual length.
 fn large(size: usize, worst: bool, threshold: &Value) -> Fleet {
     let mut fleet = Fleet::empty();
     for number in 0..size {
@@ -352,7 +352,7 @@ fn large(size: usize, worst: bool, threshold: &Value) -> Fleet {
 
 /// A run that can start has room for the longest possible result.
 #[test]
-fn a_status_fits_into_one_object() {
+fn largest_accepted_run_fits_into_one_object() {
     let back = json!({"maxFailures": "90%", "onExceeded": "Rollback"});
     let stop = json!({"maxFailures": "90%"});
     for (worst, threshold) in [
@@ -393,7 +393,7 @@ fn a_status_fits_into_one_object() {
 
 /// The status is stored and read again after each step.
 #[test]
-fn four_thousand_clusters_roll_back() {
+fn run_with_four_thousand_clusters_can_roll_back() {
     let threshold = json!({"maxFailures": 0, "onExceeded": "Rollback"});
     let mut fleet = large(4_000, true, &threshold).begun();
     let before = fleet.bindings[0].spec.clone();
@@ -442,7 +442,7 @@ fn only_a_large_run_may_be_compressed() {
 }
 
 #[test]
-fn a_run_whose_entries_do_not_compress_is_refused() {
+fn run_that_is_too_large_even_when_compressed_is_rejected() {
     let mut fleet = large(2_000, false, &Value::Null);
     for cluster in fleet.selected.clone() {
         let name = |n| Digest::of_bytes(format!("{cluster}{n}").as_bytes()).to_string();

@@ -57,7 +57,7 @@ impl World {
         }
     }
 
-    /// A stage that others come after.
+    /// Checks that a stage has finished, with its tasks, before a later one starts.
     pub fn check_behind(&self, stage: &StageStatus, config: &StageConfig) {
         let name = &stage.stage_name;
         assert!(stage.clusters.iter().all(is_closed), "{name} is not done");
@@ -147,7 +147,7 @@ impl World {
         }
     }
 
-    /// A cluster is recorded as done.
+    /// Checks a cluster that is being recorded as done.
     pub fn check_done(&self, cluster: &str, back: bool) {
         let mut all = self.fleet.bindings.iter();
         let binding = all
@@ -162,7 +162,7 @@ impl World {
         }
     }
 
-    /// Clusters are started only while few enough have failed, according to this count.
+    /// Checks that clusters are started only while the failures are within the thresholds.
     pub fn check_threshold(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
         let all = |status: &UpdateRunStatus| -> Vec<StageStatus> {
             status.stages_status.clone().unwrap_or_default()
@@ -194,7 +194,7 @@ impl World {
         }
     }
 
-    /// Every binding that the run changed, and that nobody else has changed, asks for its previous version.
+    /// Checks that every binding that the run changed, and that nobody else has changed, has its previous version.
     pub fn check_rolled_back(&self, status: &UpdateRunStatus) {
         let stages = status.stages_status.iter().flatten();
         for cluster in stages.flat_map(|stage| &stage.clusters) {
@@ -240,7 +240,7 @@ impl World {
     }
 }
 
-/// A time changes only together with its status, and never decreases. All conditions have the same generation.
+/// Checks that a transition time changes only with its status, and never decreases.
 fn check_times(old: Option<&Vec<Condition>>, new: Option<&Vec<Condition>>) {
     let new = new.map(Vec::as_slice).unwrap_or_default();
     for was in old.into_iter().flatten() {
@@ -277,7 +277,7 @@ pub fn limit(config: &StageConfig, size: usize) -> usize {
     field.map_or(1, |field| share(field, size)).max(1)
 }
 
-/// How many may fail.
+/// How many clusters may fail.
 fn may(threshold: &FailureThreshold, total: usize) -> usize {
     share(&threshold.max_failures, total)
 }

@@ -19,9 +19,9 @@ fn skipped(fleet: &Fleet, cluster: &str) -> String {
     says(fleet.cluster(cluster).conditions.as_ref(), Skipped)
 }
 
-/// A cluster that leaves is skipped at any point, and blocks no other.
+/// The cluster may leave at any point, and blocks no other.
 #[test]
-fn a_cluster_that_leaves() {
+fn cluster_that_leaves_is_skipped() {
     let rows: &[(&str, Change, &str, &str)] = &[
         (
             "leaves before it is begun with",
@@ -87,9 +87,8 @@ fn a_stage_whose_clusters_all_leave_is_done() {
     assert_eq!(fleet.pass(), ["b-b1"]);
 }
 
-/// A finished cluster stays finished, whatever happens to it.
 #[test]
-fn a_cluster_that_leaves_when_it_is_done() {
+fn finished_cluster_still_counts_as_updated_after_it_leaves() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -123,9 +122,8 @@ fn a_cluster_that_joins_waits_for_the_next_run() {
     assert!(fleet.status().joined_clusters.is_none());
 }
 
-/// A cluster that was skipped and is selected again counts as joined.
 #[test]
-fn a_cluster_that_comes_back() {
+fn skipped_cluster_that_returns_counts_as_newly_joined() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.pass();
     leaves(&mut fleet, "a1");
@@ -149,9 +147,9 @@ fn a_cluster_that_comes_back() {
     assert_eq!(fleet.message(Succeeded), "2 clusters updated");
 }
 
-/// Changes that end a run with membershipChanges Fail, as in KubeFleet. Other runs continue.
+/// With `membershipChanges: Fail`, these changes end a run, as in KubeFleet. Other runs continue.
 #[test]
-fn changes_under_membership_changes_fail() {
+fn membership_change_fails_only_a_strict_run() {
     let rows: &[(&str, Change, Option<&str>)] = &[
         ("nothing", |_| {}, None),
         (
@@ -271,7 +269,7 @@ fn changes_under_membership_changes_fail() {
 }
 
 #[test]
-fn a_run_that_was_not_begun_does_not_mind_changes() {
+fn run_that_has_not_started_ignores_policy_changes() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
     fleet.spec(&json!({"membershipChanges": "Fail", "state": "Initialize"}));
     let mut fleet = fleet.begun();
@@ -282,7 +280,7 @@ fn a_run_that_was_not_begun_does_not_mind_changes() {
 
 /// Right after a change of the policy, a binding does not show yet that it is no longer needed.
 #[test]
-fn what_a_new_policy_leaves_out_is_removed() {
+fn cluster_dropped_by_a_new_policy_is_removed() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
     fleet.join("x", "none");
     fleet.binding("x").spec.resource_snapshot_name = "p-0-snapshot".into();
@@ -293,9 +291,9 @@ fn what_a_new_policy_leaves_out_is_removed() {
     assert_eq!(fleet.pass(), ["-b-x"]);
 }
 
-/// A finished cluster that loses its content waits for the next run, and is reported.
+/// A finished cluster that loses its content waits for the next run.
 #[test]
-fn a_done_cluster_that_is_evicted_has_joined_anew() {
+fn evicted_finished_cluster_counts_as_newly_joined() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -309,7 +307,7 @@ fn a_done_cluster_that_is_evicted_has_joined_anew() {
 /// While the selected clusters are unknown, the run waits for a cluster without a binding, removes nothing, and a
 /// strict run continues.
 #[test]
-fn nothing_is_concluded_from_what_is_not_known() {
+fn run_skips_and_removes_nothing_while_the_selection_is_unknown() {
     let mut fleet = Fleet::new(&[("a", 2, json!({"maxConcurrency": 2}))]);
     fleet.spec(&json!({"membershipChanges": "Fail"}));
     fleet.join("x", "none");
@@ -333,9 +331,9 @@ fn nothing_is_concluded_from_what_is_not_known() {
     assert_eq!(fleet.plan().status, before);
 }
 
-/// A hub that has just started has no connections to its members yet. That says nothing about them.
+/// A hub that has just started has no connections to its members yet, which says nothing about their state.
 #[test]
-fn a_cluster_that_is_not_heard_of_yet_is_not_judged() {
+fn cluster_does_not_fail_before_the_hub_has_heard_from_it() {
     let threshold = json!({"failureThreshold": {"maxFailures": 0}});
     let mut fleet = Fleet::new(&[("a", 1, threshold)]).begun();
     fleet.pass();

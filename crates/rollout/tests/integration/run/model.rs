@@ -30,7 +30,7 @@ struct Seed {
     patient: bool,
     strict: bool,
     removed: usize,
-    /// What happens to each version on the clusters.
+    /// How the versions behave on each cluster.
     qualities: Vec<u8>,
     events: Vec<(u8, u16, u8)>,
 }
@@ -167,7 +167,7 @@ fn explore(
         let mut world = world(&seed);
         for (kind, index, crash) in &seed.events {
             world.happen(*kind, usize::from(*index));
-            // Some reconciles are complete. In the others, only some writes are done.
+            // In some reconciles, the hub dies after a few writes.
             world.look(usize::from(*crash).checked_sub(10).unwrap_or(usize::MAX));
         }
         end(&seed, &mut world);
@@ -188,7 +188,7 @@ fn explore(
     println!("{name}: {:?}", seen.into_inner());
 }
 
-/// From now on everything works, and nobody does anything.
+/// Lets every cluster work and reconciles, without user actions, until nothing changes.
 fn settle(world: &mut World) {
     world.quality.clear();
     for _ in 0..400 {
@@ -206,7 +206,7 @@ fn settle(world: &mut World) {
     panic!("no end: {:#?}", world.fleet.run.status);
 }
 
-/// Somebody approves everything, and time passes.
+/// Approves everything and lets time pass until the run is over.
 fn finish(world: &mut World) {
     world.fleet.state(RunState::Run);
     for _ in 0..20 {
@@ -223,7 +223,7 @@ fn finish(world: &mut World) {
     panic!("no end: {:#?}", world.fleet.run.status);
 }
 
-/// Clusters that were always selected and have no binding get one.
+/// Creates a binding for each selected cluster that has none.
 fn complete(world: &mut World) {
     for cluster in world.fleet.selected.clone() {
         let mut all = world.fleet.bindings.iter();
@@ -233,10 +233,9 @@ fn complete(world: &mut World) {
     }
 }
 
-/// A stopped run stops in the end, a resumed one continues, and the run ends: successfully, unless something
-/// interfered.
+/// A stopped run eventually stops, and a resumed one continues. The run succeeds unless something interfered.
 #[test]
-fn anything_may_happen() {
+fn run_can_stop_resume_and_finish_after_any_events() {
     explore("anything", 500, &seeds(9, 32, false), |seed, world| {
         complete(world);
         world.fleet.state(RunState::Stop);
@@ -258,10 +257,10 @@ fn anything_may_happen() {
     });
 }
 
-/// If every version works and nobody interferes, the run succeeds. Clusters may join, leave and be unreachable, the
-/// hub may die, and users may stop and resume the run. Every cluster that was always there has the new version.
+/// Every version works, and nobody edits a binding. Clusters may join, leave and be unreachable, the hub may die, and
+/// users may stop and resume the run. Every cluster that was always there has the new version.
 #[test]
-fn what_works_succeeds() {
+fn run_succeeds_if_every_version_works() {
     explore("all works", 400, &seeds(4, 28, true), |seed, world| {
         complete(world);
         finish(world);
@@ -284,9 +283,9 @@ fn what_works_succeeds() {
     });
 }
 
-/// Another run takes over, or the placement can no longer be rolled out. At any moment, this ends the run.
+/// Another run takes over, or the placement can no longer be rolled out.
 #[test]
-fn an_end_from_outside() {
+fn takeover_or_deleted_placement_ends_a_run_at_any_point() {
     explore("ended", 150, &seeds(9, 32, false), |seed, world| {
         let was_over = is_over(&world.fleet.run);
         if seed.removed == 0 {

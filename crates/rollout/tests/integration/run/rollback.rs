@@ -43,7 +43,7 @@ fn failed() -> Fleet {
 const WHY: &str = "1 of 3 clusters of stage b failed, but at most 0 may fail: b2";
 
 #[test]
-fn in_reverse_order_step_by_step() {
+fn rollback_reverts_stages_and_clusters_in_reverse_order() {
     let mut fleet = failed();
     // The cluster that was never started is left alone.
     assert_eq!(fleet.pass(), ["b-b2", "b-b1"]);
@@ -98,9 +98,8 @@ fn in_reverse_order_step_by_step() {
     assert_eq!(fleet.asking(OLD).len(), 8);
 }
 
-/// The percentage refers to the stage, not to the clusters in the rollback.
 #[test]
-fn concurrency_as_a_share() {
+fn rollback_concurrency_is_a_percentage_of_the_whole_stage() {
     let mut fleet = Fleet::new(&[("a", 10, none_may(&json!("30%")))]).begun();
     assert_eq!(fleet.pass().len(), 3);
     fleet.fails("a2", "x");
@@ -113,9 +112,8 @@ fn concurrency_as_a_share() {
     assert_eq!(fleet.pass(), ["b-a4", "b-a3"]);
 }
 
-/// Overrides and the apply strategy are rolled back, too.
 #[test]
-fn what_a_cluster_goes_back_to() {
+fn rollback_restores_snapshot_overrides_and_apply_strategy() {
     let mut fleet = Fleet::new(&[("a", 2, none_may(&json!(2)))]);
     fleet.overrides.insert("a1".into(), vec!["o-2".into()]);
     let spec = &mut fleet.binding("a1").spec;
@@ -146,7 +144,7 @@ fn what_a_cluster_goes_back_to() {
 }
 
 #[test]
-fn a_cluster_that_had_nothing_keeps_what_it_has() {
+fn rollback_skips_a_cluster_without_a_previous_version() {
     let mut fleet = Fleet::new(&[("a", 2, none_may(&json!(2)))]);
     let spec = &mut fleet.binding("a2").spec;
     spec.resource_snapshot_name = String::new();
@@ -163,9 +161,9 @@ fn a_cluster_that_had_nothing_keeps_what_it_has() {
     assert_eq!(fleet.asking(NEW), ["a2"]);
 }
 
-/// A cluster that already had the version before the run, and that the run only waited for, does not change.
+/// The cluster already had the version before the run, so the run only waited for it.
 #[test]
-fn a_cluster_that_was_not_moved_does_not_go_back() {
+fn rollback_ignores_a_cluster_that_the_run_did_not_change() {
     let mut fleet = Fleet::new(&[("a", 2, none_may(&json!(2)))]).begun();
     fleet.binding("a2").spec.resource_snapshot_name = NEW.into();
     fleet.hangs("a2", "coming");
@@ -176,7 +174,7 @@ fn a_cluster_that_was_not_moved_does_not_go_back() {
 }
 
 #[test]
-fn a_cluster_whose_write_was_lost_goes_back_by_staying() {
+fn cluster_whose_update_was_lost_counts_as_rolled_back() {
     let mut fleet = Fleet::new(&[("a", 2, none_may(&json!(2)))]).begun();
     let plan = fleet.plan();
     let writes = fleet.writes(&plan);
@@ -193,9 +191,9 @@ fn a_cluster_whose_write_was_lost_goes_back_by_staying() {
     assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
 }
 
-/// Somebody else has rolled out something else, which stays.
+/// The version that somebody else has rolled out stays.
 #[test]
-fn a_cluster_that_somebody_else_has_changed_before() {
+fn rollback_skips_a_binding_that_somebody_else_changed() {
     let mut fleet = failed();
     fleet.binding("a1").spec.resource_snapshot_name = "p-2-snapshot".into();
     fleet.binding("a2").spec.resource_snapshot_name = "p-2-snapshot".into();
@@ -211,7 +209,7 @@ fn a_cluster_that_somebody_else_has_changed_before() {
 }
 
 #[test]
-fn a_cluster_that_somebody_else_changes_on_its_way_back() {
+fn editing_a_binding_during_its_rollback_fails_the_rollback() {
     let mut fleet = failed();
     fleet.pass();
     fleet.binding("b2").spec.resource_snapshot_name = "p-2-snapshot".into();
@@ -228,10 +226,10 @@ fn a_cluster_that_somebody_else_changes_on_its_way_back() {
 }
 
 #[test]
-fn a_way_back_that_fails_stops() {
+fn rollback_stops_if_a_cluster_fails_with_its_previous_version() {
     let mut fleet = failed();
     fleet.pass();
-    // It is not yet known to have failed with its previous version, so there is no time limit.
+    // A rollback has no time limit: a slow cluster makes it stuck, not failed.
     fleet.hangs("b1", "0 of 2");
     fleet.later(10_000);
     fleet.pass();
@@ -251,7 +249,7 @@ fn a_way_back_that_fails_stops() {
 }
 
 #[test]
-fn clusters_that_leave_are_skipped_on_the_way_back() {
+fn rollback_skips_clusters_that_leave() {
     let mut fleet = failed();
     fleet.pass();
     fleet.unselect("b2");
@@ -266,9 +264,9 @@ fn clusters_that_leave_are_skipped_on_the_way_back() {
     assert_eq!(of("a", 1), "True ClusterLeft");
 }
 
-/// A cluster that was evicted and selected again has nothing from the run. It gets its previous version.
+/// A cluster that was evicted and selected again has a new, empty binding.
 #[test]
-fn a_binding_that_is_made_anew_on_the_way_back() {
+fn rollback_gives_a_recreated_binding_its_previous_version() {
     for begun in [false, true] {
         let mut fleet = failed();
         if begun {
@@ -288,7 +286,7 @@ fn a_binding_that_is_made_anew_on_the_way_back() {
 }
 
 #[test]
-fn stop_and_resume_on_the_way_back() {
+fn rollback_can_be_stopped_and_resumed() {
     let mut fleet = failed();
     fleet.state(Stop);
     assert!(fleet.pass().is_empty());
@@ -311,7 +309,7 @@ fn stop_and_resume_on_the_way_back() {
 }
 
 #[test]
-fn another_run_takes_over_on_the_way_back() {
+fn takeover_by_another_run_fails_the_rollback() {
     let mut fleet = failed();
     fleet.pass();
     fleet.superseded_by = Some("r2".into());
@@ -327,7 +325,7 @@ fn another_run_takes_over_on_the_way_back() {
 }
 
 #[test]
-fn by_the_threshold_of_the_run() {
+fn exceeding_the_run_threshold_rolls_back_all_stages() {
     let mut fleet = Fleet::new(&[("a", 1, json!({})), ("b", 1, json!({}))]);
     fleet.spec(&json!({"failureThreshold": {"maxFailures": 0, "onExceeded": "Rollback"}}));
     let mut fleet = fleet.begun();
@@ -348,7 +346,7 @@ fn by_the_threshold_of_the_run() {
 }
 
 #[test]
-fn nothing_was_moved() {
+fn rollback_finishes_at_once_if_no_binding_was_changed() {
     let mut fleet = Fleet::new(&[("a", 1, none_may(&json!(1)))]).begun();
     fleet.binding("a1").spec.resource_snapshot_name = NEW.into();
     fleet.fails("a1", "x");
@@ -376,9 +374,9 @@ impl Fleet {
     }
 }
 
-/// An unreachable cluster does not keep others on a version that has failed. The run waits for it at the end.
+/// The run waits for the unreachable cluster at the end.
 #[test]
-fn one_that_is_cut_off_holds_up_nobody() {
+fn unreachable_cluster_does_not_block_the_rollback_of_others() {
     let stages = [("a", 2, json!({})), ("b", 1, none_may(&json!(1)))];
     let mut fleet = Fleet::new(&stages).begun();
     for cluster in ["a1", "a2"] {
@@ -400,9 +398,9 @@ fn one_that_is_cut_off_holds_up_nobody() {
     assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
 }
 
-/// A change of its clusters ends a strict run, but its rollback is completed.
+/// A membership change ends a strict run, but not its rollback.
 #[test]
-fn a_strict_run_goes_back_whoever_comes() {
+fn strict_run_finishes_its_rollback_when_a_cluster_joins() {
     let mut fleet = Fleet::new(&[("a", 2, none_may(&json!(2)))]);
     fleet.spec(&json!({"membershipChanges": "Fail"}));
     let mut fleet = fleet.begun();

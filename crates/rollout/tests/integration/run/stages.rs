@@ -12,9 +12,9 @@ use windlass_status::ready::Readiness;
 
 use super::fleet::{Fleet, NEW, OLD, START, find, says};
 
-/// How many of 10 clusters are started at the same time.
+/// Columns: the stage's fields, its number of clusters, and how many of them are started at once.
 #[test]
-fn max_concurrency() {
+fn max_concurrency_limits_the_clusters_started_at_once() {
     let rows: &[(Value, usize, usize)] = &[
         (json!({"maxConcurrency": 3}), 10, 3),
         (json!({"maxConcurrency": 15}), 10, 10),
@@ -35,7 +35,7 @@ fn max_concurrency() {
 }
 
 #[test]
-fn a_place_is_taken_when_another_is_done() {
+fn next_cluster_starts_when_another_one_finishes() {
     let mut fleet = Fleet::new(&[("a", 5, json!({"maxConcurrency": 2}))]).begun();
     assert_eq!(fleet.pass(), ["b-a1", "b-a2"]);
     assert_eq!(
@@ -53,9 +53,8 @@ fn a_place_is_taken_when_another_is_done() {
     assert_eq!(fleet.message(Succeeded), "5 clusters updated");
 }
 
-/// Nothing of a later stage begins before the earlier one is done.
 #[test]
-fn stages_come_in_order() {
+fn stage_starts_only_after_the_previous_one_finishes() {
     let all = json!({"maxConcurrency": "100%"});
     let mut fleet = Fleet::new(&[("a", 2, all.clone()), ("b", 0, all.clone()), ("c", 2, all)]);
     fleet.join("gone", "none");
@@ -92,7 +91,7 @@ fn stages_come_in_order() {
 }
 
 #[test]
-fn what_a_cluster_gets_is_what_was_fixed() {
+fn cluster_gets_the_version_recorded_at_initialization() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
     fleet.overrides.insert("a1".into(), vec!["o-1".into()]);
     fleet.apply = serde_json::from_value(json!({"type": "ServerSideApply"})).unwrap();
@@ -121,14 +120,13 @@ fn what_a_cluster_gets_is_what_was_fixed() {
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
 }
 
-/// A cluster has finished only when it is healthy with the version of this run.
 #[test]
-fn when_a_cluster_is_done() {
+fn cluster_is_done_only_when_ready_with_the_new_version() {
     use Readiness::{Failed, InProgress, Ready, ReadyAt, Undisturbed, Unreachable, Withheld};
     let later = START + jiff::SignedDuration::from_mins(1);
     let rows = [
         (Ready, true),
-        // What can't be tracked counts at once.
+        // Resources whose readiness can't be tracked count as ready at once.
         (ReadyAt(later), true),
         (InProgress, false),
         (Failed(windlass_api::conditions::Stage::Applied), false),
@@ -149,13 +147,13 @@ fn when_a_cluster_is_done() {
 }
 
 #[test]
-fn a_cluster_that_has_the_version_already() {
+fn cluster_that_already_has_the_version_is_not_written() {
     let mut fleet = Fleet::new(&[("a", 4, json!({}))]).begun();
     for cluster in ["a1", "a2", "a4"] {
         fleet.binding(cluster).spec.resource_snapshot_name = NEW.to_owned();
     }
     fleet.hangs("a2", "coming");
-    // a1 and a4 finish at once; a2 is started, and uses the only place; a3 waits.
+    // a1 and a4 finish at once; a2 is started, and uses the only slot; a3 waits.
     assert!(fleet.pass().is_empty());
     let started = |fleet: &Fleet, cluster: &str| {
         let list = fleet.cluster(cluster).conditions.clone();
@@ -174,9 +172,8 @@ fn a_cluster_that_has_the_version_already() {
     assert_eq!(fleet.pass(), ["b-a3"]);
 }
 
-/// Each of these differs from the run's version, so the binding is written.
 #[test]
-fn what_differs_is_written() {
+fn binding_is_written_only_if_it_differs_from_the_target() {
     type Change = fn(&mut windlass_api::binding::BindingSpec);
     let rows: &[(&str, Change)] = &[
         ("state", |spec| spec.state = BindingState::Scheduled),
@@ -206,9 +203,9 @@ fn what_differs_is_written() {
     assert!(is_over(&fleet.run));
 }
 
-/// A write may be lost after it was recorded. It is repeated, and does not look like an edit by somebody.
+/// A write may be lost after it was recorded. The retry must not look like an edit by somebody else.
 #[test]
-fn a_lost_write_is_done_again() {
+fn lost_binding_write_is_retried() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     let plan = fleet.plan();
     fleet.run.status = Some(plan.status.clone());
@@ -224,8 +221,8 @@ fn a_lost_write_is_done_again() {
 
 /// Somebody else changes the binding of a cluster that was started, so the run no longer controls it.
 #[test]
-fn a_binding_altered_behind_a_started_cluster() {
-    // To something else, or back to the previous version.
+fn editing_the_binding_of_a_started_cluster_fails_the_run() {
+    // The binding is changed to another version, or back to the previous one.
     for to in ["p-2-snapshot", OLD] {
         let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
         fleet.pass();
@@ -242,10 +239,10 @@ fn a_binding_altered_behind_a_started_cluster() {
     }
 }
 
-/// Two kinds of changes by others are not overwritten: one after the run has recorded the binding's version, and one
-/// of a binding that the run did not need to change.
+/// The run overwrites neither an edit after it has recorded the binding's version, nor an edit of a binding that it did
+/// not need to change.
 #[test]
-fn a_binding_altered_before_it_was_moved() {
+fn editing_a_binding_before_the_run_writes_it_fails_the_run() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]).begun();
     let plan = fleet.plan();
     fleet.run.status = Some(plan.status);
@@ -262,9 +259,9 @@ fn a_binding_altered_before_it_was_moved() {
     assert_eq!(fleet.says(Succeeded), "False UpdateRunFailed");
 }
 
-/// An eviction during the run: the run waits for the cluster, and its new binding gets the version.
+/// After an eviction during the run, the run waits for the cluster's new binding.
 #[test]
-fn a_binding_that_is_deleted_and_made_anew() {
+fn recreated_binding_gets_the_new_version() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.pass();
     fleet.binding("a1").deleting = true;
@@ -288,9 +285,9 @@ fn a_binding_that_is_deleted_and_made_anew() {
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
 }
 
-/// The binding that stays counts, in whatever order they are listed.
+/// The order in which the bindings are listed does not matter.
 #[test]
-fn two_bindings_of_one_cluster() {
+fn run_updates_the_live_binding_of_a_cluster_with_two() {
     let states = [
         (BindingState::Unscheduled, false),
         (BindingState::Bound, true),
@@ -310,7 +307,7 @@ fn two_bindings_of_one_cluster() {
 }
 
 #[test]
-fn a_run_that_only_removes() {
+fn run_with_only_empty_stages_still_removes_clusters() {
     let mut fleet = Fleet::new(&[("a", 0, json!({})), ("b", 0, json!({}))]);
     for cluster in ["y", "x"] {
         fleet.join(cluster, "none");
@@ -330,7 +327,7 @@ fn a_run_that_only_removes() {
 }
 
 #[test]
-fn what_is_chosen_again_is_not_removed() {
+fn cluster_that_is_selected_again_is_not_removed() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
     for cluster in ["x", "y", "z"] {
         fleet.join(cluster, "none");
@@ -369,9 +366,9 @@ fn what_is_chosen_again_is_not_removed() {
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
 }
 
-/// A cluster is marked after 5 minutes, and all are reported in one line with a limited length.
+/// A cluster counts as stuck after 5 minutes. All stuck clusters are reported in one line of limited length.
 #[test]
-fn stuck() {
+fn run_is_reported_as_stuck_after_five_minutes() {
     let mut fleet = Fleet::new(&[("a", 6, json!({"maxConcurrency": 5}))]).begun();
     fleet.pass();
     let at = START + jiff::SignedDuration::from_mins(5);
@@ -392,19 +389,19 @@ fn stuck() {
          of 2 replicas), 2 more"
     );
     assert_eq!(fleet.plan().wake_at, None);
-    // The stage goes on, and so does the run.
+    // The stage and the run continue.
     let stage = fleet.stage("a").conditions.as_ref();
     assert_eq!(says(stage, Progressing), "True StageUpdatingStarted");
     fleet.works(&["a1", "a2", "a3", "a4", "a5"]);
     assert_eq!(fleet.pass(), ["b-a6"]);
     fleet.expect(Status::True, RunReason::UpdateRunProgressing);
-    // After a resume, the time still counts from when the cluster was started.
+    // Each cluster's time counts from its own start.
     let a6 = find(fleet.cluster("a6").conditions.as_ref(), Started).unwrap();
     assert_eq!(a6.last_transition_time.0, fleet.now);
 }
 
 #[test]
-fn a_run_that_is_told_nothing_does_nothing() {
+fn run_does_nothing_until_its_state_is_run() {
     for state in [None, Some(RunState::Initialize)] {
         let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
         fleet.run.spec.state = state;
@@ -416,7 +413,7 @@ fn a_run_that_is_told_nothing_does_nothing() {
 }
 
 #[test]
-fn a_placement_that_no_run_can_go_on_with() {
+fn deleted_placement_fails_the_run_in_any_state() {
     for state in [RunState::Initialize, RunState::Run, RunState::Stop] {
         let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
         fleet.pass();
@@ -431,7 +428,7 @@ fn a_placement_that_no_run_can_go_on_with() {
 }
 
 #[test]
-fn a_run_that_was_taken_over_from() {
+fn superseded_run_fails_and_stays_failed() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.pass();
     fleet.superseded_by = Some("r2".into());
@@ -447,9 +444,8 @@ fn a_run_that_was_taken_over_from() {
     assert!(fleet.writes(&fleet.plan()).is_empty());
 }
 
-/// A stage that had started to remove fails together with its run.
 #[test]
-fn the_stage_that_removes_ends_with_its_run() {
+fn deletion_stage_fails_together_with_its_run() {
     let mut fleet = Fleet::new(&[("a", 0, json!({}))]);
     fleet.join("x", "none");
     fleet.unselect("x");
@@ -483,7 +479,6 @@ fn a_status_that_cannot_be_read_ends_the_run() {
     }
 }
 
-/// A change of the state updates the generation of every condition, and nothing else.
 #[test]
 fn conditions_follow_the_generation_and_keep_their_times() {
     let tasks = json!({"afterStageTasks": [{"type": "TimedWait", "waitTime": "1h"}]});
@@ -504,9 +499,9 @@ fn conditions_follow_the_generation_and_keep_their_times() {
     );
 }
 
-/// Another reconcile of an unchanged world changes nothing, and the same reconcile has the same result.
+/// Planning is also deterministic, and independent of the order of its input.
 #[test]
-fn a_second_look_changes_nothing() {
+fn second_reconcile_writes_nothing() {
     let tasks = json!({
         "maxConcurrency": 2,
         "beforeStageTasks": [{"type": "Approval"}],
@@ -538,9 +533,9 @@ fn a_second_look_changes_nothing() {
     assert!(is_over(&fleet.run));
 }
 
-/// The binding changes, the state changes, the fleet disappears: a finished run stays as it is.
+/// The binding changes, the state changes, the placement is deleted, and another run takes over.
 #[test]
-fn what_is_over_stays_over() {
+fn finished_run_ignores_later_changes() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]).begun();
     fleet.run_on();
     assert!(is_over(&fleet.run));

@@ -24,7 +24,7 @@ fn stopped(fleet: &Fleet, stage: &str) {
 }
 
 #[test]
-fn while_an_approval_before_a_stage_is_waited_for() {
+fn approval_does_not_start_a_stage_while_the_run_is_stopped() {
     let gate = json!({"beforeStageTasks": [{"type": "Approval"}]});
     let mut fleet = Fleet::new(&[("a", 1, gate)]).begun();
     fleet.pass();
@@ -42,7 +42,7 @@ fn while_an_approval_before_a_stage_is_waited_for() {
 }
 
 #[test]
-fn while_a_cluster_is_updated() {
+fn stop_waits_for_clusters_in_progress() {
     let mut fleet = Fleet::new(&[("a", 3, json!({"maxConcurrency": 2}))]).begun();
     fleet.pass();
     fleet.state(Stop);
@@ -74,9 +74,9 @@ fn while_a_cluster_is_updated() {
     fleet.expect(Status::True, RunReason::UpdateRunProgressing);
 }
 
-/// A binding whose write was lost is in progress, too, and is still written.
+/// A cluster whose binding write was lost counts as in progress.
 #[test]
-fn while_a_write_was_lost() {
+fn stopping_run_still_retries_a_lost_binding_write() {
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.run.status = Some(fleet.plan().status);
     fleet.state(Stop);
@@ -87,9 +87,9 @@ fn while_a_write_was_lost() {
     stopped(&fleet, "a");
 }
 
-/// The very last cluster: the run still stops, and ends after its state is set to Run.
+/// The run ends only after its state is set to Run again.
 #[test]
-fn while_the_last_cluster_is_updated() {
+fn stop_during_the_last_cluster_keeps_the_run_unfinished() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]).begun();
     fleet.pass();
     fleet.state(Stop);
@@ -103,7 +103,7 @@ fn while_the_last_cluster_is_updated() {
 }
 
 #[test]
-fn between_two_stages() {
+fn stop_between_stages_holds_back_the_next_stage() {
     let mut fleet = Fleet::new(&[("a", 1, json!({})), ("b", 1, json!({}))]).begun();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -114,9 +114,8 @@ fn between_two_stages() {
     assert_eq!(fleet.pass(), ["b-b1"]);
 }
 
-/// Approvals are accepted only after the run continues.
 #[test]
-fn while_tasks_after_a_stage_are_waited_for() {
+fn after_stage_approval_is_accepted_only_after_resuming() {
     let tasks = json!({"afterStageTasks": [{"type": "Approval"}]});
     let mut fleet = Fleet::new(&[("a", 1, tasks), ("b", 1, json!({}))]).begun();
     fleet.pass();
@@ -144,7 +143,7 @@ fn removing() -> Fleet {
 
 /// Nothing is being removed, so there is nothing to wait for.
 #[test]
-fn before_anything_is_removed() {
+fn stop_before_the_deletion_stage_removes_nothing() {
     let mut fleet = removing();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -157,7 +156,7 @@ fn before_anything_is_removed() {
     fleet.state(Run);
     assert_eq!(fleet.pass(), ["-b-x", "-b-y"]);
 
-    // The stage that removes was about to start, but no removal was recorded.
+    // The deletion stage was about to start, but no removal was recorded.
     let mut fleet = Fleet::new(&[("a", 0, json!({}))]);
     fleet.join("x", "none");
     fleet.unselect("x");
@@ -170,7 +169,7 @@ fn before_anything_is_removed() {
 }
 
 #[test]
-fn while_removals_are_under_way() {
+fn stop_waits_for_removals_in_progress() {
     let mut fleet = removing();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -191,7 +190,7 @@ fn while_removals_are_under_way() {
 
 /// A recorded removal is in progress, even if its write was lost.
 #[test]
-fn while_a_removal_was_lost() {
+fn stopping_run_still_retries_a_lost_removal() {
     let mut fleet = removing();
     fleet.pass();
     fleet.works(&["a1"]);
@@ -202,7 +201,7 @@ fn while_a_removal_was_lost() {
 }
 
 #[test]
-fn again_and_again() {
+fn run_succeeds_after_repeated_stops_and_resumes() {
     let mut fleet = Fleet::new(&[("a", 4, json!({}))]).begun();
     for _ in 0..4 {
         fleet.state(Run);
@@ -252,7 +251,7 @@ enum Far {
 }
 
 #[test]
-fn which_run_takes_over() {
+fn run_started_last_supersedes_the_others() {
     use Far::{Begun, Initialized, New, Over};
     type Row = (&'static str, i64, RunState, Far);
     type Case = (

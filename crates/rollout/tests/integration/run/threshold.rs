@@ -12,9 +12,9 @@ fn with(threshold: &Value) -> Value {
     json!({"maxConcurrency": "100%", "failureThreshold": threshold})
 }
 
-/// Number of clusters in a stage, the threshold, the number of failures, and whether that is too many.
+/// Columns: the clusters in the stage, the threshold, the number of failures, and whether that is too many.
 #[test]
-fn how_many_may_fail_in_a_stage() {
+fn stage_fails_only_when_failures_exceed_max_failures() {
     let rows = [
         (3, json!(0), 0, false),
         (3, json!(0), 1, true),
@@ -50,7 +50,7 @@ fn how_many_may_fail_in_a_stage() {
 }
 
 #[test]
-fn what_is_said_when_too_many_fail() {
+fn exceeded_threshold_message_names_the_failed_clusters() {
     let threshold = json!({"maxConcurrency": 5, "failureThreshold": {"maxFailures": 1}});
     let mut fleet = Fleet::new(&[("a", 7, threshold)]).begun();
     fleet.pass();
@@ -73,9 +73,8 @@ fn what_is_said_when_too_many_fail() {
     assert!(fleet.status().rollback_status.is_none());
 }
 
-/// An allowed failure makes room for the next cluster, and is reported at the end.
 #[test]
-fn a_failure_that_is_allowed() {
+fn allowed_failure_frees_its_slot_and_is_reported() {
     let threshold = json!({"failureThreshold": {"maxFailures": 1}});
     let mut fleet = Fleet::new(&[("a", 2, threshold)]).begun();
     fleet.pass();
@@ -93,7 +92,7 @@ fn a_failure_that_is_allowed() {
 }
 
 #[test]
-fn without_a_threshold_nothing_ends_a_run() {
+fn failures_never_end_a_run_without_a_threshold() {
     let mut fleet = Fleet::new(&[("a", 2, json!({"maxConcurrency": 2}))]).begun();
     fleet.pass();
     fleet.fails("a1", "no such kind");
@@ -108,15 +107,15 @@ fn without_a_threshold_nothing_ends_a_run() {
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
 }
 
-/// A cluster already had the version before the run, and had failed with it. It is checked again at once.
+/// The cluster already had the version before the run, and had failed with it.
 #[test]
-fn a_cluster_that_has_failed_with_it_before() {
+fn failure_from_before_the_run_counts_only_after_a_retry() {
     let threshold = json!({"failureThreshold": {"maxFailures": 0}});
     let mut fleet = Fleet::new(&[("a", 2, threshold)]).begun();
     fleet.binding("a1").spec.resource_snapshot_name = super::fleet::NEW.into();
     fleet.fails("a1", "no such kind");
     assert!(fleet.pass().is_empty());
-    // Its message from before the run does not count. It is retried within a minute.
+    // The failure from before the run does not count at once, because the apply is retried within a minute.
     assert!(fleet.pass().is_empty());
     fleet.later(64);
     assert!(fleet.pass().is_empty());
@@ -131,7 +130,7 @@ fn a_cluster_that_has_failed_with_it_before() {
 
 /// A failure that disappears with the next attempt does not count.
 #[test]
-fn a_moment_of_failure() {
+fn apply_failure_counts_only_after_five_seconds() {
     let threshold = json!({"failureThreshold": {"maxFailures": 0}});
     let mut fleet = Fleet::new(&[("a", 1, threshold)]).begun();
     fleet.pass();
@@ -154,9 +153,8 @@ fn a_moment_of_failure() {
     assert!(is_over(&fleet.run));
 }
 
-/// The run's threshold counts all stages. Each stage's own threshold counts only that stage.
 #[test]
-fn of_the_run_and_of_stages() {
+fn run_threshold_counts_all_stages_and_stage_threshold_only_one() {
     let all = json!({"maxConcurrency": "100%"});
     let mut fleet = Fleet::new(&[("a", 2, all.clone()), ("b", 2, all)]);
     fleet.spec(&json!({"failureThreshold": {"maxFailures": "25%"}}));
@@ -191,9 +189,9 @@ fn of_the_run_and_of_stages() {
     assert!(is_over(&fleet.run));
 }
 
-/// What counts as failed: the listed kinds, or everything.
+/// Without `count`, every kind of failure counts.
 #[test]
-fn what_counts_as_failed() {
+fn threshold_counts_only_the_listed_kinds_of_failure() {
     use Readiness::{Failed, InProgress, Undisturbed, Unreachable, Withheld};
     let timeout = "Timeout";
     let other = "NotAllWorkHaveBeenApplied";
@@ -203,7 +201,7 @@ fn what_counts_as_failed() {
         (Failed(Stage::Applied), other, 4, &[]),
         (Failed(Stage::Applied), other, 5, apply),
         (Failed(Stage::Applied), other, 299, apply),
-        // Anything that keeps it from being available.
+        // After five minutes, any failure also counts as Unavailable.
         (
             Failed(Stage::Applied),
             other,
@@ -256,7 +254,7 @@ fn what_counts_as_failed() {
 }
 
 #[test]
-fn how_long_a_cluster_may_be_unavailable() {
+fn cluster_fails_when_unavailable_after_has_elapsed() {
     let threshold = json!({"maxFailures": 0, "unavailableAfter": "1m30s"});
     let mut fleet = Fleet::new(&[("a", 1, with(&threshold))]).begun();
     fleet.pass();
@@ -274,7 +272,7 @@ fn how_long_a_cluster_may_be_unavailable() {
 
 /// A cluster that was unreachable gets its full time after it is back, because it could not become available before.
 #[test]
-fn time_out_of_reach_does_not_count() {
+fn unreachable_time_does_not_count_as_unavailable() {
     let threshold = with(&json!({"maxFailures": 0}));
     let mut fleet = Fleet::new(&[("a", 2, threshold)]).begun();
     fleet.pass();
@@ -300,15 +298,15 @@ fn time_out_of_reach_does_not_count() {
     fleet.works(&["a1"]);
     fleet.pass();
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
-    // Finished clusters are no longer reported.
+    // InReach is removed from a finished cluster.
     let list = fleet.cluster("a1").conditions.as_ref();
     assert_eq!(says(list, InReach), "none");
 }
 
-/// Two other times don't count either: while the hub was down before it could write what it had recorded, and while a
-/// cluster had no binding.
+/// The time does not count while the hub is down between recording and writing a binding, or while the cluster has no
+/// binding.
 #[test]
-fn time_without_a_version_does_not_count() {
+fn time_before_the_binding_is_written_does_not_count_as_unavailable() {
     for evicted in [false, true] {
         let threshold = with(&json!({"maxFailures": 0, "onExceeded": "Rollback"}));
         let mut fleet = Fleet::new(&[("a", 1, threshold)]).begun();
@@ -348,7 +346,7 @@ fn a_cluster_that_leaves_has_not_failed() {
 }
 
 #[test]
-fn a_long_message_loses_its_middle() {
+fn long_failure_message_is_shortened_in_the_middle() {
     let mut fleet = Fleet::new(&[("a", 1, with(&json!({"maxFailures": 0})))]).begun();
     fleet.pass();
     fleet.fails("a1", &"ä".repeat(400));

@@ -22,7 +22,7 @@ pub enum Quality {
     TimesOut,
 }
 
-/// How often a binding was changed.
+/// How many times a binding was updated (`there`) and rolled back (`back`).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Moved {
     pub there: usize,
@@ -33,19 +33,19 @@ pub struct Moved {
 pub struct World {
     pub fleet: Fleet,
     pub quality: BTreeMap<(String, String), Quality>,
-    /// What each cluster asked for before the run.
+    /// Each cluster's snapshot before the run.
     pub had: BTreeMap<String, String>,
     pub moved: BTreeMap<String, Moved>,
-    /// Changed by the run, without a report since.
+    /// Clusters that the run has changed, and that have not reported since.
     pub in_flux: BTreeSet<String>,
     /// Requests that somebody has approved.
     pub approved: BTreeSet<String>,
-    /// Somebody has changed these manually.
+    /// Clusters whose bindings somebody has edited.
     pub edited: BTreeSet<String>,
     /// Clusters have joined or left, or the policy has changed.
     pub changed: bool,
     serial: usize,
-    /// Looks so far, and writes.
+    /// The number of reconciles so far.
     pub looks: usize,
     pub written: usize,
     pub crashes: usize,
@@ -76,9 +76,9 @@ impl World {
         }
     }
 
-    // What happens.
+    // Events.
 
-    /// One thing happens.
+    /// Applies one event.
     pub fn happen(&mut self, kind: u8, index: usize) {
         let bindings = self.fleet.bindings.len();
         let at = index.checked_rem(bindings);
@@ -256,9 +256,9 @@ impl World {
         self.moved.remove(&cluster);
     }
 
-    // What the hub does.
+    // Actions of the hub.
 
-    /// One reconcile, in which the hub dies after that many writes. Returns whether all were done.
+    /// One reconcile, in which the hub dies after `kept` writes. Returns whether all writes were done.
     pub fn look(&mut self, kept: usize) -> bool {
         self.looks += 1;
         let plan = self.fleet.plan();
@@ -280,7 +280,7 @@ impl World {
         all
     }
 
-    /// Another reconcile has nothing to do, except to record a repeated write that was lost before.
+    /// Checks that another reconcile has nothing to do, except to record the retry of a lost write.
     fn check_calm(&self) {
         let plan = self.fleet.plan();
         let again = self.fleet.writes(&plan);
@@ -331,7 +331,7 @@ impl World {
         }
     }
 
-    /// The versions of clusters at the time when their start is recorded.
+    /// Records the version of each cluster at the time when the run starts to update it.
     fn note_previous(&mut self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
         let clusters = |status: &UpdateRunStatus| -> Vec<ClusterStatus> {
             let stages = status.stages_status.clone().unwrap_or_default();
