@@ -1,13 +1,13 @@
-//! Tests health. Each override has a case where it applies and one where it does not.
-#![allow(clippy::unwrap_used, reason = "a test that can't go on fails")]
+//! Tests the overrides of kstatus. Each has a case where it applies and one where it does not.
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
-use windlass_status::health::{Override, assess, is_scaled_to_zero, is_tracked};
+use windlass_status::health::{Override, assess};
 use windlass_status::kstatus::Status::{self, Current, Failed, InProgress, Terminating, Unknown};
 use windlass_status::kstatus::compute;
+
+use super::{now, says};
 
 /// A description, apiVersion, kind, the rest of the object, its status, the reason, and the override that applied.
 type Row = (
@@ -19,10 +19,6 @@ type Row = (
     &'static str,
     Option<Override>,
 );
-
-fn now() -> Timestamp {
-    Timestamp::from_second(1_800_000_000).unwrap()
-}
 
 fn check(rows: Vec<Row>) {
     for (what, version, kind, rest, status, reason, by) in rows {
@@ -36,15 +32,6 @@ fn check(rows: Vec<Row>) {
             assert_eq!(health.verdict, compute(&object, now()), "{what}");
         }
     }
-}
-
-/// An object with these conditions, each as type, status and reason.
-fn says(list: &[(&str, &str, &str)]) -> Value {
-    let conditions: Vec<Value> = list
-        .iter()
-        .map(|(kind, status, reason)| json!({"type": kind, "status": status, "reason": reason}))
-        .collect();
-    json!({"status": {"conditions": conditions}})
 }
 
 /// An object of generation 2, with one condition whose observed generation is `of`.
@@ -471,179 +458,12 @@ fn overrides_skip_deleted_unobserved_and_unreadable_objects() {
     ]);
 }
 
-/// Argo's Rollouts use this form, which kstatus can't read.
-#[test]
-fn an_observed_generation_may_be_a_string_of_digits() {
-    for (observed, available, expected) in [
-        ("2", "True", Current),
-        ("2", "False", InProgress),
-        ("1", "True", InProgress),
-        ("x2", "True", Unknown),
-        ("", "True", Unknown),
-    ] {
-        let rollout = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"generation": 2},
-            "status": {"observedGeneration": observed, "conditions": [{"type": "Available", "status": available}]}});
-        let status = assess(&rollout, now()).verdict.status;
-        assert_eq!(status, expected, "{observed:?} {available}");
-        assert_eq!(compute(&rollout, now()).status, Unknown);
-    }
-}
-
-/// The status of a tracked object determines the availability of its placement.
-#[test]
-fn only_custom_resources_that_report_readiness_are_tracked() {
-    let says = |kind: &str| says(&[(kind, "False", "")]);
-    let odd = |conditions: Value| json!({"status": {"conditions": conditions}});
-    let rows = [
-        ("no status", "x.io/v1", "Foo", json!({}), false),
-        ("Ready", "x.io/v1", "Foo", says("Ready"), true),
-        ("Available", "x.io/v1", "Foo", says("Available"), true),
-        ("Reconciling", "x.io/v1", "Foo", says("Reconciling"), true),
-        ("Stalled", "x.io/v1", "Foo", says("Stalled"), true),
-        (
-            "not a standard one",
-            "x.io/v1",
-            "Foo",
-            says("Synced"),
-            false,
-        ),
-        ("another case", "x.io/v1", "Foo", says("ready"), false),
-        (
-            "Degraded of others",
-            "x.io/v1",
-            "Foo",
-            says("Degraded"),
-            false,
-        ),
-        (
-            "no list",
-            "x.io/v1",
-            "Foo",
-            odd(json!({"Ready": true})),
-            false,
-        ),
-        (
-            "not objects",
-            "x.io/v1",
-            "Foo",
-            odd(json!(["Ready"])),
-            false,
-        ),
-        (
-            "no status at all",
-            "x.io/v1",
-            "Foo",
-            json!({"status": 5}),
-            false,
-        ),
-        (
-            "one of them can't be read",
-            "x.io/v1",
-            "Foo",
-            odd(json!([5, {"type": "Ready", "status": "True"}])),
-            true,
-        ),
-        (
-            "of a CRD",
-            "gateway.networking.k8s.io/v1",
-            "Foo",
-            says("Ready"),
-            true,
-        ),
-        ("built in", "batch/v1", "Job", says("Ready"), false),
-        ("the core group", "v1", "Pod", says("Ready"), false),
-        (
-            "served",
-            "apiregistration.k8s.io/v1",
-            "APIService",
-            says("Available"),
-            false,
-        ),
-        (
-            "ours",
-            "workloads.windlass.dev/v1alpha1",
-            "Runtime",
-            json!({}),
-            true,
-        ),
-        (
-            "ours, Degraded",
-            "addons.windlass.dev/v1alpha1",
-            "AddonChart",
-            says("Degraded"),
-            true,
-        ),
-        (
-            "ours, silent",
-            "addons.windlass.dev/v1alpha1",
-            "AddonChart",
-            json!({}),
-            false,
-        ),
-        (
-            "of a group that ends alike",
-            "notwindlass.dev/v1",
-            "Runtime",
-            json!({}),
-            false,
-        ),
-    ];
-    for (what, version, kind, mut object, expected) in rows {
-        object["apiVersion"] = json!(version);
-        object["kind"] = json!(kind);
-        assert_eq!(is_tracked(&object), expected, "{what}");
-    }
-}
-
-#[test]
-fn health_message_explains_why_an_object_is_not_ready() {
-    let said = |object: Value| assess(&object, now()).why();
-    let with = |condition: Value| {
-        json!({"apiVersion": "x.io/v1", "kind": "Foo", "metadata": {"generation": 2},
-               "status": {"conditions": [condition]}})
-    };
-    let stalled = |reason: &str, message: &str| {
-        with(json!({"type": "Stalled", "status": "True", "reason": reason, "message": message}))
-    };
-    for (reason, message, expected) in [
-        ("R", "m", "R: m"),
-        ("", "m", "m"),
-        ("R", "", "R"),
-        ("", "", "it reports that it is not ready"),
-    ] {
-        assert_eq!(said(stalled(reason, message)), expected);
-    }
-    let stale = json!({"type": "Ready", "status": "True", "reason": "Ok", "observedGeneration": 1});
-    assert_eq!(
-        said(with(stale)),
-        "condition Ready is for generation 1, but the latest is 2"
-    );
-    let mut unseen = with(json!({"type": "Ready", "status": "True"}));
-    unseen["status"]["observedGeneration"] = json!(1);
-    assert_eq!(
-        said(unseen),
-        "its controller has seen generation 1, but the latest is 2"
-    );
-}
-
-#[test]
-fn scaled_to_zero_needs_ready_true_with_that_reason() {
-    for (status, reason, expected) in [
-        ("True", "ScaledToZero", true),
-        ("True", "RuntimeReady", false),
-        ("False", "ScaledToZero", false),
-    ] {
-        let object = says(&[("Ready", status, reason)]);
-        assert_eq!(is_scaled_to_zero(&object), expected, "{status} {reason}");
-    }
-}
-
 /// Checks all recorded objects.
 #[test]
 fn override_only_ever_worsens_the_kstatus_result() {
     let recorded = [
-        include_str!("../kstatus/vectors.jsonl"),
-        include_str!("../kstatus/found.jsonl"),
+        include_str!("../../kstatus/vectors.jsonl"),
+        include_str!("../../kstatus/found.jsonl"),
     ];
     let rank = |status| match status {
         Current => 0,
