@@ -1,0 +1,148 @@
+//! Binding clusters, and updating them within `maxUnavailable`.
+
+use jiff::SignedDuration;
+use windlass_rollout::Readiness::{Failed, InProgress, Ready, ReadyAt, Unreachable};
+use windlass_rollout::{RollingPlan, RollingView, RolloutBinding, plan_rolling};
+
+use super::{LATER, NOW, current, number, old, percent, plan, quarter, row, scheduled};
+
+#[test]
+fn first_placement_binds_everything_at_once() {
+    row(
+        "N=3",
+        quarter(3),
+        &[scheduled("a"), scheduled("b"), scheduled("c")],
+        [&[], &["a", "b", "c"], &[], &[]],
+    );
+    row(
+        "even without any budget",
+        (3, number(0), number(0)),
+        &[scheduled("a"), scheduled("b"), scheduled("c")],
+        [&[], &["a", "b", "c"], &[], &[]],
+    );
+    row(
+        "a cluster joins a PickAll",
+        (3, number(0), number(0)),
+        &[current("a", Ready), current("b", Ready), scheduled("c")],
+        [&[], &["c"], &[], &[]],
+    );
+}
+
+#[test]
+fn change_rolls_out_within_max_unavailable() {
+    let all = ["a", "b", "c", "d", "e"];
+    row(
+        "all ready: 25% of 5 is 2",
+        quarter(5),
+        &all.map(|n| old(n, Ready)),
+        [&["a", "b"], &[], &[], &["c", "d", "e"]],
+    );
+    row(
+        "two on their way: wait",
+        quarter(5),
+        &[
+            current("a", InProgress),
+            current("b", InProgress),
+            old("c", Ready),
+            old("d", Ready),
+            old("e", Ready),
+        ],
+        [&[], &[], &[], &["c", "d", "e"]],
+    );
+    row(
+        "one there: the next",
+        quarter(5),
+        &[
+            current("a", Ready),
+            current("b", InProgress),
+            old("c", Ready),
+            old("d", Ready),
+            old("e", Ready),
+        ],
+        [&["c"], &[], &[], &["d", "e"]],
+    );
+    row(
+        "the new version fails on two: it stops",
+        quarter(5),
+        &[
+            current("a", Failed),
+            current("b", Failed),
+            old("c", Ready),
+            old("d", InProgress),
+            old("e", Ready),
+        ],
+        [&[], &[], &[], &["c", "d", "e"]],
+    );
+    row(
+        "a first version that never became ready is replaced, in portions",
+        quarter(5),
+        &all.map(|n| old(n, InProgress)),
+        [&["a", "b"], &[], &[], &["c", "d", "e"]],
+    );
+    row(
+        "also with maxUnavailable 0, one by one",
+        (2, number(0), number(1)),
+        &[old("a", InProgress), old("b", Ready)],
+        [&["a"], &[], &[], &["b"]],
+    );
+    row(
+        "settings that touch no object: at once",
+        (2, number(0), number(0)),
+        &[
+            RolloutBinding {
+                settings_only: true,
+                ..old("a", Ready)
+            },
+            RolloutBinding {
+                settings_only: true,
+                ..old("b", Unreachable)
+            },
+        ],
+        [&["a", "b"], &[], &[], &[]],
+    );
+}
+
+#[test]
+fn unreachable_clusters_count_against_max_unavailable() {
+    let names: Vec<String> = (0..100).map(|i| format!("c{i:02}")).collect();
+    let fleet = |unreachable: usize| -> Vec<_> {
+        let each = names.iter().enumerate();
+        each.map(|(i, n)| old(n, if i < unreachable { Unreachable } else { Ready }))
+            .collect()
+    };
+    let budgets = (&percent("25%"), &percent("25%"));
+    assert_eq!(plan(100, budgets, &fleet(50)).update, Vec::<String>::new());
+    // Half of the fleet reconnects: only as many as the budget allows change.
+    assert_eq!(plan(100, budgets, &fleet(0)).update.len(), 25);
+    // Unreachable clusters count as unavailable, so they use 5 of the 25 slots.
+    assert_eq!(plan(100, budgets, &fleet(5)).update, names[..25]);
+    assert_eq!(plan(100, budgets, &fleet(25)).update, names[..25]);
+    assert_eq!(plan(100, budgets, &fleet(26)).update, Vec::<String>::new());
+}
+
+#[test]
+fn rollout_continues_when_the_unavailable_period_ends() {
+    let subject = [
+        current("a", ReadyAt(LATER)),
+        old("b", Ready),
+        old("c", Ready),
+    ];
+    let budgets = (&number(1), &number(1));
+    let now = plan(3, budgets, &subject);
+    assert!(now.update.is_empty());
+    assert_eq!(now.wake_at, Some(LATER));
+    let view = RollingView {
+        bindings: &subject,
+        target: 3,
+        max_unavailable: Some(&number(1)),
+        max_surge: None,
+    };
+    let then = plan_rolling(&view, LATER);
+    assert_eq!(then.update, ["b"]);
+    assert_eq!(then.wake_at, None);
+    // If no binding waits, there is no wake-up.
+    let settled = plan(1, budgets, &[current("a", ReadyAt(LATER))]);
+    assert_eq!(settled, RollingPlan::default());
+    let past = NOW - SignedDuration::from_secs(1);
+    assert_eq!(plan(1, budgets, &[old("a", ReadyAt(past))]).update, ["a"]);
+}
