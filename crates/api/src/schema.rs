@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn each_stand_in_has_the_schema_of_the_original() {
+    fn stand_in_schemas_match_k8s_openapi() {
         let originals = originals();
         if std::env::var_os("WINDLASS_RECORD").is_some() {
             let text = serde_json::to_string_pretty(&originals).unwrap() + "\n";

@@ -549,7 +549,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn another_worker_takes_over_the_timer_of_one_that_stops() {
+    async fn delayed_key_is_delivered_after_a_waiting_worker_stops() {
         let queue = Queue::new();
         queue.add_after("key", Duration::from_secs(10));
         let impatient = tokio::time::timeout(Duration::from_secs(1), queue.next());

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn without_proc_there_are_no_series() {
+    fn missing_proc_filesystem_gives_no_metrics() {
         let process = Process::new(PathBuf::from("/nonexistent")).unwrap();
         assert!(process.collect().is_empty());
         assert_eq!(process.desc().len(), 4);

@@ -102,7 +102,7 @@ fn size(aggregate: &Aggregate) -> usize {
 
 proptest! {
     #[test]
-    fn the_order_of_inputs_does_not_matter(world in world(), turn in 0..9_usize) {
+    fn input_order_does_not_change_the_status(world in world(), turn in 0..9_usize) {
         let expected = world.run(1_000);
         let mut turned = world;
         turned.decisions.reverse();
@@ -115,7 +115,7 @@ proptest! {
     }
 
     #[test]
-    fn a_second_pass_changes_nothing(world in world(), before in world()) {
+    fn aggregating_twice_gives_the_same_status(world in world(), before in world()) {
         let old = before.run(1_000);
         let first = world.clone().previous(&old).run(2_000);
         let second = world.previous(&first).run(3_000);

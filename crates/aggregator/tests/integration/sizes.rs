@@ -68,7 +68,7 @@ fn four_thousand_clusters_are_listed_in_every_state() {
 }
 
 #[test]
-fn healthy_clusters_lose_their_details_first() {
+fn entries_of_healthy_clusters_are_shortened_first() {
     let drifted = format!("{AVAILABLE} drifted");
     for (size, last, conditions) in [
         (800, AVAILABLE, [6, 6]),
@@ -135,14 +135,14 @@ fn a_short_entry_says_that_objects_differ_or_have_drifted() {
 }
 
 #[test]
-fn a_failure_keeps_its_details_while_all_others_are_starting() {
+fn failing_cluster_keeps_its_details_while_all_others_are_starting() {
     let starting = "snap=1 RS=T OV=T WS=T AP=T AV=F";
     let result = run(World::rolling("1"), 4_000, 12, [starting, FAILED]);
     assert!(entries(&result)[3_999].failed_placements.is_some());
 }
 
 #[test]
-fn a_failure_keeps_its_details_next_to_many_resources() {
+fn failing_cluster_keeps_its_details_despite_many_selected_resources() {
     let mut world = World::rolling("1");
     world.more_resources = 5_000;
     let result = run(world, 4_000, 12, [AVAILABLE, FAILED]);

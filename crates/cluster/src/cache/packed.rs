@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_text_is_restored_from_every_template() {
+    fn packed_text_round_trips_with_any_template() {
         let letters = |number: usize| {
             (0..number % 5).map(move |at| b"ab\""[number / 5 / 3_usize.pow(at as u32) % 3])
         };

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_is_marked_once_per_renewal_when_it_expires() {
+    fn expired_lease_is_marked_unused_once_per_renewal() {
         let due_at = Some((
             "2026-01-01T00:00:10Z".parse().unwrap(),
             "2026-01-01T00:00:00Z".to_owned(),

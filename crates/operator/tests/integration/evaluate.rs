@@ -91,7 +91,7 @@ fn stored(mut runtime: Runtime, status: RuntimeStatus) -> Value {
     serde_json::to_value(runtime).unwrap()
 }
 
-/// Columns: row of the table in `evaluate.rs` (4s: somebody must act), ConfigurationValid, Progressing, Ready,
+/// Columns: row of the table in `src/evaluate.rs` (4s: somebody must act), ConfigurationValid, Progressing, Ready,
 /// Degraded, the condition for kstatus, the result of kstatus, the result of the health check.
 const TABLE: &str = "
 2  | Unknown/ReferenceCheckFailed | False/ReconciliationFailed        | False/ReconciliationFailed | True/ReconciliationFailed     | Reconciling/ReconciliationFailed        | InProgress | InProgress

@@ -214,7 +214,7 @@ fn pick_n_keeps_bound_clusters_unless_they_leave() {
 }
 
 #[test]
-fn pick_n_lets_earlier_selections_compete_and_win_ties() {
+fn pick_n_prefers_previously_selected_clusters_on_a_tie() {
     let fleet = ["a", "b", "c"].map(cluster);
     let result = run(&pick_n(2), &fleet, &[obsolete("a")]);
     assert_eq!(names(&result.selected), ["a", "c"]);
@@ -360,7 +360,7 @@ fn spread_score_rewards_lower_skew_and_penalizes_violations() {
 }
 
 #[test]
-fn spread_beats_affinity_and_a_cluster_without_the_label_is_neutral() {
+fn spread_outranks_affinity_and_unlabelled_clusters_are_neutral() {
     let fleet = [
         zoned("a1", "a").label("nice", "yes"),
         zoned("a2", "a").label("nice", "yes"),
@@ -400,7 +400,7 @@ fn pick_n_spreads_a_thousand_clusters_over_three_constraints() {
 }
 
 #[test]
-fn spread_with_no_valid_cluster_names_the_reasons() {
+fn spread_without_feasible_clusters_is_unfulfilled() {
     let zone = json!([{"topologyKey": "zone"}, {"topologyKey": "nowhere"}]);
     let fleet = [zoned("a", "a").silent(), zoned("b", "b").taint("k", "v")];
     let result = run(&spread(3, &zone), &fleet, &[]);
