@@ -12,8 +12,8 @@ use super::{
     passing,
 };
 
-/// The row of the table in `src/state.rs`, the previous status, and the event; then the expected `processingSince`, state
-/// and reason, and requeue.
+/// The row of the table in `src/state.rs`, the previous status, and the event; then the expected `processingSince`,
+/// state and reason, and requeue.
 pub(super) type Row = (
     &'static str,
     ComponentStatus,
