@@ -151,7 +151,7 @@ func TestABackupIsTakenWithoutAStop(t *testing.T) {
 	if err := recoverPlane(t.Context(), "restore", dir, "hub"); err == nil || !etcd.alive() {
 		t.Errorf("without a backup, a restore ended with %v; etcd is %s", err, etcd.condition())
 	}
-	// The second one replaces the first.
+	// The second backup replaces the first.
 	for _, text := range []string{"first", "second"} {
 		write(text)
 		if err := recoverPlane(t.Context(), "backup", dir, "hub"); err != nil {

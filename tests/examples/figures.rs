@@ -133,7 +133,7 @@ fn difference(before: &Counts, after: &Counts) -> Counts {
     grown.filter(|(_, number)| *number > 0).collect()
 }
 
-/// Requests to the hub or to members, that change something or don't.
+/// The number of writes or reads, sent to the hub or to the members.
 fn total(counts: &Counts, hub: bool, write: bool) -> u64 {
     let chosen = counts.iter().filter(|((to_hub, verb, _), _)| {
         *to_hub == hub && write != matches!(verb.as_str(), "get" | "list")
@@ -234,8 +234,8 @@ fn median(mut times: Vec<Duration>) -> f64 {
     times[times.len() / 2].as_secs_f64() * 1000.0
 }
 
-/// From the change on the hub to the last member's having it; next to it, as many raw writes as the hub
-/// sends for it, one after the other.
+/// Measures the time from a change on the hub until the last member has it. For comparison, it also times the same
+/// number of sequential raw writes.
 async fn latency(fleet: &Fleet) {
     let mut all = Vec::new();
     for name in ["hub", "member-1", "member-2", "member-3"] {

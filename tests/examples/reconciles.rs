@@ -51,7 +51,7 @@ fn is_available(fleet: &Fleet, index: &str) -> bool {
     status == index && condition(fleet, "shop", "Available", "status") == "True"
 }
 
-/// Heartbeats and the lease go on.
+/// Excludes heartbeats and lease renewals, which never stop.
 fn is_of_placement(write: &str) -> bool {
     write.contains("placement.kubernetes-fleet.io") || write.contains("member-")
 }

@@ -1,4 +1,4 @@
-//! What update runs cost, measured with the release binary and played agents:
+//! What update runs cost, measured with the release binary and fake agents:
 //!
 //! ```text
 //! cargo build --release --package windlass
@@ -21,14 +21,14 @@ use std::time::{Duration, Instant};
 use windlass_tests::agents::Agents;
 use windlass_tests::{Fleet, within};
 
-/// Stages of each run.
+/// The number of stages in each run.
 const STAGES: usize = 3;
-/// Clusters of the large run's stages.
+/// The number of clusters in each stage of the large run.
 const LARGE: usize = 100;
-/// Runs at once, and their clusters.
+/// The number of concurrent runs, and the number of clusters in each.
 const MANY: usize = 50;
 const FEW: usize = 20;
-/// Approvals measured.
+/// The number of approvals to measure.
 const APPROVALS: usize = 20;
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -36,7 +36,7 @@ fn main() {
     let mut fleet = Fleet::real("run-figures", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
-    // The machine is for the runs: a lease that can't be renewed for a while ends the hub.
+    // The runs saturate the machine, and the hub would exit if it couldn't renew its lease.
     fleet.start_hub_with(&["--leader-elect=false"]);
     let _agents = Agents::start(&fleet);
     let mut clusters = String::new();
@@ -83,7 +83,7 @@ spec: {{stages: [{}]}}
     )
 }
 
-/// A placement of a namespace of its name; on the few clusters, or on all.
+/// A placement of the namespace with the same name, on the clusters labelled `few` or on all.
 fn placed(name: &str, on_few: bool) -> String {
     let terms = "{clusterSelectorTerms: [{labelSelector: {matchLabels: {few: 'yes'}}}]}";
     let affinity = format!(

@@ -5,8 +5,8 @@
 //! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example runtime_figures
 //! ```
 //!
-//! Every tenth has a pod, the others are scaled to zero: pods are not the operator's. Requests are counted by the
-//! operator's own counter, memory and CPU time are the process's.
+//! Every tenth Runtime has a Pod. The others are scaled to zero, because the operator doesn't manage Pods. Requests,
+//! memory and CPU time come from the operator's own metrics.
 #![allow(
     clippy::unwrap_used,
     clippy::disallowed_methods,
@@ -39,7 +39,7 @@ fn main() {
     within(LIMIT, "all are ready", || ready(&operator) == RUNTIMES);
     tell("all are ready", &operator, begun);
     let before = operator.writes();
-    // What is to be measured is a rest, so here is one.
+    // This sleep is the idle period to measure.
     std::thread::sleep(REST);
     tell("after a rest of 30 s", &operator, begun);
     println!("writes at rest: {}", changed(&before, &operator.writes()));
@@ -51,7 +51,7 @@ fn main() {
 }
 
 fn start(fleet: &Fleet) -> HubProcess {
-    // The machine is for the Runtimes: a lease that can't be renewed for a while ends the operator.
+    // The Runtimes saturate the machine, and the operator would exit if it couldn't renew its lease.
     let operator = fleet.spawn_operator(PLANE, &["--leader-elect=false"], &[]);
     within(LIMIT, "the operator leads", || {
         operator.is_ready() && operator.leads()

@@ -5,19 +5,19 @@ use std::path::PathBuf;
 use crate::{Fleet, eventually, root};
 
 impl Fleet {
-    /// A kubeconfig of the hub that holds nothing but a token of an account in `fleet-system`.
+    /// Returns a kubeconfig for the hub with only the token of a ServiceAccount in `fleet-system`.
     ///
     /// # Panics
-    /// When there is no such account.
+    /// If there is no such account.
     #[must_use]
     pub fn account(&self, name: &str) -> PathBuf {
         self.account_of("hub", "fleet-system", name)
     }
 
-    /// A kubeconfig of a control plane that holds nothing but a token of an account.
+    /// Returns a kubeconfig for a control plane with only the token of a ServiceAccount.
     ///
     /// # Panics
-    /// When there is no such account.
+    /// If there is no such account.
     #[must_use]
     pub fn account_of(&self, plane: &str, namespace: &str, name: &str) -> PathBuf {
         let token = self.kubectl(plane, &format!("create token {name} -n {namespace}"));
@@ -29,11 +29,11 @@ impl Fleet {
         path
     }
 
-    /// The kubeconfig that hubs run with: the account of `deploy/base`, which has no more rights than there,
-    /// so that a missing one shows in every suite. A real API server also gets the guard rails.
+    /// The kubeconfig that hubs run with. Its account has only the rights of `deploy/base`, so every suite notices a
+    /// missing right. A real API server also gets the guard rails.
     ///
     /// # Panics
-    /// When the manifests can't be applied.
+    /// If the manifests can't be applied.
     #[must_use]
     pub fn hub_kubeconfig(&self) -> PathBuf {
         let path = self.kubeconfig("hub-windlass");

@@ -1,8 +1,7 @@
-//! Members' agents, played: one connection to the hub for all of them, answers at once.
+//! Fake member agents. They share one connection to the hub, and respond immediately.
 //!
-//! An agent joins when it is told to, reports on each new generation of its Works, and lets go of them when
-//! it is told to leave: what a KubeFleet agent does, as far as the hub can see it. One that is given a real
-//! member applies there, too ([`Agents::apply_on`]).
+//! To the hub, each looks like a KubeFleet agent: it joins on request, reports on each new generation of its Works, and
+//! releases them when it leaves. With [`Agents::apply_on`], an agent also applies its Works to a member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -22,7 +21,7 @@ use windlass_api::work::{AppliedWork, AppliedWorkSpec};
 
 use crate::Fleet;
 
-/// How soon an agent tries again.
+/// The delay before an agent retries.
 const RETRY: std::time::Duration = std::time::Duration::from_millis(100);
 
 /// How an agent answers.
@@ -33,15 +32,15 @@ pub enum Behaviour {
     Good,
     /// The objects can't be applied.
     Fails,
-    /// They are applied, and not available.
+    /// The objects are applied, but not available.
     NotAvailable,
-    /// They are applied; their availability can't be tracked.
+    /// The objects are applied, but their availability can't be tracked.
     Untracked,
-    /// They are applied, and somebody has changed them.
+    /// The objects are applied, but have drifted.
     Drifts,
-    /// It works, does not leave when it is told to, and puts its finalizers back.
+    /// The agent works, but ignores the request to leave and restores its finalizers.
     HoldsOn,
-    /// It says nothing at all.
+    /// The agent reports nothing.
     Silent,
 }
 
@@ -52,19 +51,19 @@ struct State {
     behaviours: BTreeMap<String, Behaviour>,
     works: BTreeMap<String, Work>,
     internals: BTreeMap<String, InternalMemberCluster>,
-    /// What was answered last: a text of everything that the answer depends on.
+    /// For each object, the inputs of the last response, as text.
     answered: BTreeMap<String, String>,
     members: BTreeMap<String, Client>,
-    /// By how many hours a clock is wrong.
+    /// The clock skew of each agent, in hours.
     clocks: BTreeMap<String, i64>,
     removed: BTreeSet<String>,
     writes: usize,
 }
 
-/// See the module. The agents end when it is dropped.
+/// The fake agents of all clusters. They stop when this is dropped.
 pub struct Agents {
     inner: Inner,
-    // Held so that the tasks live.
+    // Keeps the tasks running.
     runtime: tokio::runtime::Runtime,
 }
 
@@ -75,10 +74,10 @@ struct Inner {
 }
 
 impl Agents {
-    /// Starts the agents of every cluster that is told to join.
+    /// Starts an agent for every cluster that the hub asks to join.
     ///
     /// # Panics
-    /// When the hub's API server can't be connected to.
+    /// If the hub's API server is unreachable.
     #[must_use]
     pub fn start(fleet: &Fleet) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -96,7 +95,7 @@ impl Agents {
         Self { inner, runtime }
     }
 
-    /// From now on the agent of a cluster answers like that.
+    /// Changes the behaviour of a cluster's agent.
     pub fn behave(&self, cluster: &str, behaviour: Behaviour) {
         let (works, internal) = {
             let mut state = self.inner.lock();
@@ -124,7 +123,7 @@ impl Agents {
         self.inner.lock().members.insert(cluster.to_owned(), client);
     }
 
-    /// From now on the clock of a cluster's agent is wrong by so many hours.
+    /// Skews the clock of a cluster's agent.
     pub fn set_clock(&self, cluster: &str, hours: i64) {
         self.inner.lock().clocks.insert(cluster.to_owned(), hours);
     }
@@ -142,7 +141,7 @@ impl Agents {
         }
     }
 
-    /// Sends heartbeats for some clusters, for so long, and looks at them in between.
+    /// Sends heartbeats for the clusters until `limit` has passed. Calls `look` after each heartbeat.
     pub fn beat_for(&self, limit: std::time::Duration, clusters: &[&str], look: impl Fn(&str)) {
         let begin = std::time::Instant::now();
         while begin.elapsed() < limit {
@@ -154,23 +153,23 @@ impl Agents {
         }
     }
 
-    /// Works (`namespace/name`) whose content the agents removed, for they were deleted.
+    /// The deleted Works (`namespace/name`) whose objects the agents have removed.
     #[must_use]
     pub fn removed(&self) -> BTreeSet<String> {
         self.inner.lock().removed.clone()
     }
 
-    /// Writes of the agents so far.
+    /// The number of writes that the agents have sent.
     #[must_use]
     pub fn writes(&self) -> usize {
         self.inner.lock().writes
     }
 }
 
-/// Whether a user may get past the guard rails in a namespace of the hub.
+/// Whether a user may bypass the guard rails in a namespace of the hub.
 ///
 /// # Panics
-/// When the hub does not tell.
+/// If the access review fails.
 #[must_use]
 pub fn may_bypass(fleet: &Fleet, user: &str, namespace: &str) -> bool {
     let review = json!({
@@ -261,7 +260,7 @@ impl Inner {
             .unwrap_or_default()
     }
 
-    /// Whether this is to be answered now; not twice the same.
+    /// Records the inputs of a response. Returns false if they haven't changed since the last one.
     fn is_new(&self, key: &str, what: String) -> bool {
         let mut state = self.lock();
         if state.answered.get(key) == Some(&what) {
@@ -325,7 +324,7 @@ impl Inner {
         drop(sent);
     }
 
-    /// Takes the finalizers off a namespace's Works; what they placed stays.
+    /// Removes the finalizers from a namespace's Works. Their objects stay on the member.
     async fn release(&self, namespace: &str) {
         let works: Vec<Work> = {
             let state = self.lock();
@@ -337,7 +336,7 @@ impl Inner {
         }
     }
 
-    /// Puts the finalizer on a Work, or takes it off, by writing all of it back, as agents do.
+    /// Adds or removes a Work's finalizer. Like a real agent, it replaces the whole Work.
     async fn finalizer(&self, work: &Work, on: bool) {
         let namespace = work.namespace().unwrap_or_default();
         let api: Api<Work> = Api::namespaced(self.hub.clone(), &namespace);
@@ -442,7 +441,7 @@ impl Inner {
     }
 }
 
-/// Leaves out what Go's `omitempty` does: agents don't see whether it is false or absent.
+/// Drops a `false` that Go's `omitempty` would omit, as a real agent does.
 fn without_false(work: &mut Work) {
     if let Some(strategy) = &mut work.spec.apply_strategy {
         strategy.allow_co_ownership.take_if(|allowed| !*allowed);
@@ -512,7 +511,7 @@ fn status_of(work: &Work, behaviour: Behaviour) -> Value {
     json!({"conditions": conditions(generation), "manifestConditions": manifests})
 }
 
-/// Applies a Work to a real member as an agent does: owned by an AppliedWork of its name.
+/// Applies a Work to a member. As with a real agent, an AppliedWork of the same name owns the objects.
 async fn apply(member: &Client, work: &Work) -> Result<(), kube::Error> {
     let api: Api<AppliedWork> = Api::all(member.clone());
     let name = work.name_any();
@@ -569,7 +568,7 @@ async fn apply(member: &Client, work: &Work) -> Result<(), kube::Error> {
             "namespace": live.namespace().unwrap_or_default(), "uid": live.uid()}),
         );
     }
-    // What it applied before and is not to any more goes, as with any agent.
+    // Like a real agent, delete the objects that the Work no longer contains.
     for entry in before.unwrap_or_default() {
         let of = |key: &str| -> Vec<Value> { applied.iter().map(|a| a[key].clone()).collect() };
         if entry.uid.is_none() || of("uid").contains(&json!(entry.uid)) {

@@ -13,9 +13,9 @@ use crate::programs::{Background, free_port, located_by};
 use crate::waiting::unanswered;
 use crate::{dashboard, eventually};
 
-/// Keys, as WebDriver encodes them.
+/// The Tab key, as WebDriver encodes it.
 pub const TAB: char = '\u{e004}';
-/// See [`TAB`].
+/// The Enter key, as WebDriver encodes it.
 pub const ENTER: char = '\u{e007}';
 /// The width of a laptop's window.
 pub const WIDE: u32 = 1280;
@@ -51,6 +51,8 @@ fn flags() -> Vec<&'static str> {
 }
 
 impl Browser {
+    /// Starts ChromeDriver and opens a session.
+    ///
     /// # Panics
     /// If ChromeDriver or Chromium is missing.
     #[must_use]
@@ -140,7 +142,7 @@ impl Browser {
     /// The value of a JavaScript expression, or of its promise.
     pub fn eval(&self, expression: &str) -> Value {
         let body = json!({ "script": format!("return {expression}"), "args": [] });
-        // It fails while a page is being replaced.
+        // The request fails while the browser navigates to another page.
         self.send(Method::POST, "/execute/sync", &body)
             .unwrap_or_else(|error| {
                 unanswered(&error);
@@ -229,7 +231,7 @@ impl Browser {
         self.post("/actions", &json!({ "actions": [keyboard] }));
     }
 
-    /// What axe-core finds on the page, with its default rules and those of WCAG 2.2.
+    /// The accessibility violations that axe-core finds, with its default rules and those of WCAG 2.2.
     #[must_use]
     pub fn violations(&self) -> Value {
         if self.eval("!window.axe") == true {

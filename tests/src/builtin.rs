@@ -1,13 +1,13 @@
-//! The kinds that an API server has by itself, as `crates/sim/src/builtin.txt` holds them: taken from what a server says
-//! of itself, discovery and OpenAPI, without its descriptions. Where its protocol buffers have a field, a server does not
-//! say: that comes from the files `generated.proto` of its modules.
+//! Generates `crates/sim/src/builtin.txt`, the list of an API server's built-in kinds. The data comes from the server's
+//! discovery and OpenAPI documents, without descriptions. A server doesn't publish protobuf field numbers, so those
+//! come from the `generated.proto` files of its Go modules.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use serde_json::Value;
 
-/// Verbs, each by the letter that stands for it.
+/// Verbs and their abbreviations.
 const VERBS: [(&str, char); 8] = [
     ("create", 'c'),
     ("delete", 'd'),
@@ -19,7 +19,7 @@ const VERBS: [(&str, char); 8] = [
     ("watch", 'w'),
 ];
 
-/// The text for a server: its aggregated discovery of `/api` and `/apis`, and the OpenAPI documents of its groups.
+/// Builds the file from the aggregated discovery of `/api` and `/apis`, the OpenAPI documents, and the proto files.
 #[must_use]
 pub fn text(discovery: &[Value], documents: &[Value], protos: &[String]) -> String {
     let numbers = protos.iter().flat_map(|proto| numbers(proto)).collect();
@@ -47,7 +47,7 @@ pub fn text(discovery: &[Value], documents: &[Value], protos: &[String]) -> Stri
     text
 }
 
-/// Whether an OpenAPI document is that of a version: the others are about the server itself.
+/// Whether an OpenAPI path belongs to a stable API version.
 #[must_use]
 pub fn is_version(path: &str) -> bool {
     path.rsplit('/').next().is_some_and(is_stable)
@@ -122,7 +122,7 @@ fn verbs(of: &Value) -> String {
     found.map(|(_, letter)| letter).collect()
 }
 
-/// `type name`, and a line for each field: its name, its type and what else is known of it.
+/// `type NAME`, then a line for each field with its name, type and attributes.
 fn type_(name: &str, schema: &Value, numbers: &Numbers) -> String {
     let Some(fields) = schema["properties"].as_object() else {
         return String::new();
@@ -163,7 +163,7 @@ fn type_(name: &str, schema: &Value, numbers: &Numbers) -> String {
     text
 }
 
-/// By type and field, the number of the field.
+/// Protobuf field numbers, keyed by `type.field`.
 type Numbers = BTreeMap<String, String>;
 
 fn numbers(proto: &str) -> Vec<(String, String)> {
@@ -185,7 +185,7 @@ fn numbers(proto: &str) -> Vec<(String, String)> {
     found
 }
 
-/// The text without numbers, which no server tells.
+/// Removes the protobuf field numbers, which a server doesn't publish.
 #[must_use]
 pub fn without_numbers(text: &str) -> String {
     let lines = text
@@ -234,7 +234,7 @@ fn expression(schema: &Value) -> String {
     }
 }
 
-/// The last three parts of a name: they are unique, and long enough.
+/// The last three parts of a name, which are enough to make it unique.
 fn short(name: &str) -> String {
     let parts: Vec<&str> = name.split('.').collect();
     parts[parts.len().saturating_sub(3)..].join(".")

@@ -1,4 +1,4 @@
-//! The dashboard without a browser, and a large fleet to show in it.
+//! An HTTP client for the dashboard, and test data for a large fleet.
 
 use std::io::{BufRead, BufReader};
 use std::ops::Range;
@@ -74,7 +74,7 @@ impl Http {
         Self::send(self.client.get(self.url(path)), headers)
     }
 
-    /// The status code and the body, once the first lists are complete.
+    /// Returns the status code and the body, once the dashboard has finished its initial lists.
     #[must_use]
     pub fn get(&self, path: &str, headers: Headers<'_>) -> (u16, String) {
         let mut page = (0, String::new());
@@ -102,7 +102,7 @@ impl Http {
         )
     }
 
-    /// Follows a page whose path has no query.
+    /// Opens the update stream of a page. The path must have no query.
     #[must_use]
     pub fn follow(&self, page: &str, headers: Headers<'_>) -> Updates {
         Updates(BufReader::new(
@@ -136,14 +136,14 @@ impl Updates {
 pub struct Dashboard {
     /// A client for it.
     pub http: Http,
-    /// The address that it has printed.
+    /// The URL that the process printed.
     pub url: String,
-    /// It is killed when this is dropped.
+    /// The process. It is killed when this is dropped.
     pub process: Background,
 }
 
 impl Dashboard {
-    /// Starts one, and reads its port from the address that it prints. `browser` is the program that it opens.
+    /// Starts a dashboard, and reads its port from the URL that it prints. `browser` is the program that it opens.
     ///
     /// # Panics
     /// If it does not start.

@@ -1,27 +1,26 @@
-//! A hub that dies again and again, at writes that a failpoint chooses (`crates/cluster/src/failpoint.rs`).
+//! A hub that crashes repeatedly, at the writes that a failpoint selects (`crates/cluster/src/failpoint.rs`).
 
 use std::time::{Duration, Instant};
 
 use crate::{Fleet, HubProcess, eventually, within};
 
-/// One process is all there is, so nobody needs to wait for the lease of one that died.
+/// Disables leader election, so that a restarted hub doesn't wait for the previous lease to expire.
 pub const ALONE: [&str; 1] = ["--leader-elect=false"];
-/// How long a hub that dies on the way may take for something: it is started dozens of times.
+/// The timeout for one step. It is long because the hub restarts dozens of times.
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// When a hub dies.
+/// The writes at which a hub crashes.
 #[derive(Clone, Copy, Debug)]
 pub struct Deaths {
-    /// `after`, `before`, or `lost`: see the module.
+    /// The failpoint's mode: `after`, `before` or `lost`.
     pub mode: &'static str,
-    /// The write at which the first process dies.
+    /// The write at which the first process crashes.
     pub first: usize,
-    /// The write at which each later one dies. To die at first + K × next for each first from 1 to `next` is
-    /// to die at every write.
+    /// The write at which each later process crashes. Running with each `first` from 1 to `next` covers every write.
     pub next: usize,
 }
 
-/// A hub that dies as it is told to, and is started again each time.
+/// A hub that crashes at its failpoint, and is restarted each time.
 pub struct Mortal<'a> {
     fleet: &'a Fleet,
     deaths: Deaths,
@@ -30,7 +29,7 @@ pub struct Mortal<'a> {
     flags: Vec<String>,
 }
 
-/// Starts a hub that is the only one.
+/// Starts a hub without leader election.
 #[must_use]
 pub fn alone(fleet: &Fleet, failpoint: Option<&str>) -> HubProcess {
     alone_with(fleet, failpoint, &[])
@@ -65,7 +64,7 @@ impl<'a> Mortal<'a> {
         Self::start_with(fleet, deaths, &[])
     }
 
-    /// As [`Self::start`], with further flags for each process.
+    /// Like [`Self::start`], with extra flags for each process.
     #[must_use]
     pub fn start_with(fleet: &'a Fleet, deaths: Deaths, flags: &[&str]) -> Self {
         let flags: Vec<String> = flags.iter().map(|flag| (*flag).to_owned()).collect();
@@ -80,10 +79,10 @@ impl<'a> Mortal<'a> {
         }
     }
 
-    /// Waits until something holds, whatever the hub dies of on the way.
+    /// Waits for a condition, and restarts the hub whenever it crashes.
     ///
     /// # Panics
-    /// When it does not come to hold.
+    /// If the wait times out.
     pub fn survive(&mut self, what: &str, mut holds: impl FnMut() -> bool) {
         let begin = Instant::now();
         within(LIMIT, &format!("{:?}: {what}", self.deaths), || {
@@ -93,7 +92,7 @@ impl<'a> Mortal<'a> {
         println!("{:?}: {what}: {:?}", self.deaths, begin.elapsed());
     }
 
-    /// Starts it again if it has died.
+    /// Restarts the hub if it has crashed.
     pub fn raise(&mut self) {
         if self.hub.ended().is_some() {
             let Deaths { mode, next, .. } = self.deaths;
@@ -102,7 +101,7 @@ impl<'a> Mortal<'a> {
         }
     }
 
-    /// How often it has died so far, or lost an answer.
+    /// The number of crashes or lost responses so far.
     #[must_use]
     pub fn count(&self) -> usize {
         count(self.fleet) - self.before

@@ -1,20 +1,20 @@
-//! Members come and go.
+//! Runs `windlass join` and `windlass leave`.
 
 use crate::Fleet;
 
 impl Fleet {
-    /// Joins a member of the same name.
+    /// Joins the control plane with this name as a member cluster.
     ///
     /// # Panics
-    /// When it can't join.
+    /// If the command fails.
     pub fn join(&self, name: &str) {
         self.join_with(name, &[]);
     }
 
-    /// As [`Self::join`], with further arguments.
+    /// Like [`Self::join`], with extra arguments.
     ///
     /// # Panics
-    /// When it can't join.
+    /// If the command fails.
     pub fn join_with(&self, name: &str, args: &[&str]) {
         let (hub, member) = (self.kubeconfig("hub"), self.kubeconfig(name));
         let (hub, member) = (hub.to_string_lossy(), member.to_string_lossy());
@@ -31,10 +31,10 @@ impl Fleet {
             .unwrap_or_else(|error| panic!("join {name}: {error}"));
     }
 
-    /// Has a member leave the fleet; what is said about that.
+    /// Runs `windlass leave`, and returns its output.
     ///
     /// # Errors
-    /// What `windlass leave` says went wrong.
+    /// The command's output, if it fails.
     pub fn leave(&self, name: &str, args: &[&str]) -> Result<String, String> {
         let hub = self.kubeconfig("hub");
         let mut all = vec!["leave", name, "--hub-kubeconfig"];

@@ -1,5 +1,5 @@
-//! What suites need of kubectl, for simulated fleets: they run on machines that have none. The words are kubectl's; what
-//! this does not know fails with that.
+//! An in-process subset of kubectl, so that simulated suites run on machines without it. Error messages imitate those
+//! of kubectl. An unsupported command returns an error.
 
 mod args;
 mod write;
@@ -13,15 +13,15 @@ use windlass_sim::jsonpath;
 use self::args::Args;
 use crate::reader::{Kind, Server};
 
-/// How long something may take when nobody says otherwise.
+/// The default timeout.
 const PATIENCE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(50);
 const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json";
 
-/// A request that was refused, in kubectl's words.
+/// The error is a message in kubectl's format.
 type Outcome<T> = Result<T, String>;
 
-/// Runs a command; its output, or what it says went wrong.
+/// Runs a command, and returns its output.
 pub(crate) async fn run(server: &mut Server, args: &str, input: Option<&str>) -> Outcome<String> {
     let args = Args::parse(args)?;
     let input = input.unwrap_or_default();
@@ -43,7 +43,7 @@ pub(crate) async fn run(server: &mut Server, args: &str, input: Option<&str>) ->
     }
 }
 
-/// A request as kubectl sends it; an answer that is a failure is one in kubectl's words.
+/// Sends a request as kubectl would, and turns a failure `Status` into kubectl's error message.
 async fn send(
     server: &Server,
     verb: &str,
@@ -97,7 +97,7 @@ async fn send(
     Ok(answer)
 }
 
-/// Where the objects of a kind are, in the namespace that the arguments name.
+/// The collection path of a kind, in the namespace that the arguments name.
 fn folder(kind: &Kind, args: &Args) -> String {
     match kind.is_namespaced && !args.has("-A") {
         true => format!(
@@ -132,7 +132,7 @@ fn escaped(text: &str) -> String {
         .replace(' ', "%20")
 }
 
-/// An object, by the name of its kind and its own.
+/// Resolves a kind's name, and returns the kind and the object's path.
 async fn object(
     server: &mut Server,
     args: &Args,
@@ -300,7 +300,7 @@ async fn can_i(server: &mut Server, args: &Args) -> Outcome<String> {
     }
 }
 
-/// Where the objects are that a command means: those that it names, or all of a kind.
+/// The paths of the objects that a command names, or of all matching objects of a kind.
 async fn paths(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
     let mut paths = Vec::new();
     for (kind, name) in args.targets()? {

@@ -1,4 +1,4 @@
-//! Shared harness of the end-to-end suites: a real fleet, the real binary, and kubectl as a user has it.
+//! The harness of the end-to-end suites. It starts a fleet, and runs the real binary and kubectl against it.
 #![allow(
     clippy::expect_used,
     clippy::panic,
@@ -34,17 +34,17 @@ pub use process::HubProcess;
 pub use scenarios::{Concurrent, Group, Scenarios, run as run_suites};
 pub use waiting::{eventually, unchanged_for, within};
 
-/// At rest is who has written nothing for so long.
+/// The hub is idle when it has written nothing for this long.
 const QUIET: Duration = Duration::from_secs(4);
 
-/// What kubectl says of what is not there, as opposed to what it can't tell.
+/// The kubectl errors that mean "doesn't exist", as opposed to a failed request.
 const NOTHING_THERE: [&str; 3] = [
     "(NotFound)",
     "the server doesn't have a resource type",
     "array index out of bounds",
 ];
 
-/// The repository.
+/// The root of the repository.
 #[must_use]
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -53,22 +53,22 @@ pub fn root() -> PathBuf {
         .expect("the repository exists")
 }
 
-/// A hub and its members, started by `hack/fleet` and ended when dropped.
+/// The control planes of a hub and its members. They stop when this is dropped.
 pub struct Fleet {
     dir: PathBuf,
     /// The API servers, if they are simulated.
     simulated: Option<Mutex<Simulated>>,
-    /// The program; there is none for a simulated fleet.
+    /// The path of kubectl. Empty for a simulated fleet.
     kubectl: PathBuf,
     reader: Mutex<reader::Reader>,
     hub: Option<HubProcess>,
 }
 
 impl Fleet {
-    /// Starts a fleet of its own for a suite: a simulated one, or with `WINDLASS_REAL` in the environment a real one.
+    /// Starts a fleet for a suite. It is simulated, unless `WINDLASS_REAL` is set.
     ///
     /// # Panics
-    /// When it can't be started: then no test of the suite means anything.
+    /// If the fleet doesn't start.
     #[must_use]
     pub fn up(suite: &str, members: usize) -> Self {
         if std::env::var_os("WINDLASS_REAL").is_some() {
@@ -80,30 +80,30 @@ impl Fleet {
         Self::of(dir, Some(simulated), PathBuf::new())
     }
 
-    /// Starts real control planes, for a suite that proves something that a simulation can't.
+    /// Starts real control planes, for a suite that can't run on simulated ones.
     ///
     /// # Panics
-    /// When they can't be started.
+    /// If the control planes don't start.
     #[must_use]
     pub fn real(suite: &str, members: usize) -> Self {
         Self::real_with(suite, members, &[])
     }
 
-    /// As [`Self::real`], with a hub that runs the controllers of any cluster, as real ones do, and serves mutating
-    /// policies if it can.
+    /// Like [`Self::real`], but the hub cluster also runs all standard controllers, as in production. It serves
+    /// mutating admission policies if its version has them.
     ///
     /// # Panics
-    /// When they can't be started.
+    /// If the control planes don't start.
     #[must_use]
     pub fn with_hub_controllers(suite: &str, members: usize) -> Self {
         let policies = programs::mutating_policies().variable;
         Self::start(suite, members, &["--hub-controllers", "all"], &[policies])
     }
 
-    /// As [`Self::real`], with environment variables for `hack/fleet`.
+    /// Like [`Self::real`], with environment variables for `hack/fleet`.
     ///
     /// # Panics
-    /// When they can't be started.
+    /// If the control planes don't start.
     #[must_use]
     pub fn real_with(suite: &str, members: usize, environment: &[(&str, &str)]) -> Self {
         Self::start(suite, members, &[], environment)
@@ -139,13 +139,13 @@ impl Fleet {
         }
     }
 
-    /// Where a control plane's kubeconfig is.
+    /// The path of a control plane's kubeconfig.
     #[must_use]
     pub fn kubeconfig(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.kubeconfig"))
     }
 
-    /// A search path with the binary and this fleet's kubectl, if it has one.
+    /// A value for `PATH` that contains the binary and this fleet's kubectl, if it has one.
     #[must_use]
     pub fn path(&self) -> String {
         let programs = [binary(), self.kubectl.clone()];
@@ -155,13 +155,13 @@ impl Fleet {
         format!("{}:{rest}", folders.join(":"))
     }
 
-    /// Runs kubectl against a control plane; its output, or what it says went wrong.
+    /// Runs kubectl against a control plane, and returns its output.
     ///
     /// # Errors
     /// What kubectl printed.
     ///
     /// # Panics
-    /// When kubectl can't be run.
+    /// If kubectl can't be run.
     pub fn try_kubectl(
         &self,
         name: &str,
@@ -194,48 +194,48 @@ impl Fleet {
         command
     }
 
-    /// As [`Self::try_kubectl`], when it has to succeed.
+    /// Like [`Self::try_kubectl`], for a command that must succeed.
     ///
     /// # Panics
-    /// When it does not.
+    /// If the command fails.
     pub fn kubectl(&self, name: &str, args: &str) -> String {
         self.try_kubectl(name, args, None)
             .unwrap_or_else(|error| panic!("kubectl {args} on {name}: {error}"))
     }
 
-    /// Applies manifests, as `kubectl apply --server-side` does. Suites do it so often that the processes would take a tenth
-    /// of their time.
+    /// Applies manifests like `kubectl apply --server-side`, but in this process. Starting kubectl each time would take
+    /// a tenth of the suites' time.
     ///
     /// # Panics
-    /// When they are refused.
+    /// If the API server rejects a manifest.
     pub fn apply(&self, name: &str, manifests: &str) {
         self.as_kubectl(name, "apply --server-side -f -", Some(manifests))
             .unwrap_or_else(|error| panic!("{error}"));
     }
 
-    /// Runs the binary; its output, or what it says went wrong.
+    /// Runs the binary, and returns its output.
     ///
     /// # Errors
-    /// What it printed.
+    /// Everything that it printed, if it fails.
     pub fn windlass(&self, args: &[&str]) -> Result<String, String> {
         let mut command = Command::new(binary());
         command.args(args);
         run(command, None)
     }
 
-    /// Starts a hub process with further flags, and waits for nothing.
+    /// Starts a hub process with extra flags. Doesn't wait until it is ready.
     ///
     /// # Panics
-    /// When it can't be started.
+    /// If the process doesn't start.
     #[must_use]
     pub fn spawn_hub(&self, flags: &[&str]) -> HubProcess {
         self.spawn_hub_with(&self.hub_kubeconfig(), flags, &[])
     }
 
-    /// As [`Self::spawn_hub`], with somebody else's kubeconfig, and variables in its environment.
+    /// Like [`Self::spawn_hub`], with another kubeconfig and environment variables.
     ///
     /// # Panics
-    /// When it can't be started.
+    /// If the process doesn't start.
     #[must_use]
     pub fn spawn_hub_with(
         &self,
@@ -248,7 +248,7 @@ impl Fleet {
         self.spawn("hub", kubeconfig, &all, variables)
     }
 
-    /// Starts a process that serves metrics; its log goes to a file of its name.
+    /// Starts a process that serves metrics and logs to `PROGRAM.log`.
     fn spawn(
         &self,
         program: &str,
@@ -274,34 +274,34 @@ impl Fleet {
         HubProcess { child, port }
     }
 
-    /// Starts the hub and waits until it is ready and leads.
+    /// Starts the hub, and waits until it is the ready leader.
     ///
     /// # Panics
-    /// When that does not come about.
+    /// If the wait times out.
     pub fn start_hub(&mut self) {
         self.start_hub_with(&[]);
     }
 
-    /// As [`Self::start_hub`], with further flags.
+    /// Like [`Self::start_hub`], with extra flags.
     ///
     /// # Panics
-    /// When that does not come about.
+    /// If the wait times out.
     pub fn start_hub_with(&mut self, flags: &[&str]) {
         self.start_hub_as(&self.hub_kubeconfig(), flags);
     }
 
-    /// As [`Self::start_hub`], with somebody else's kubeconfig and further flags.
+    /// Like [`Self::start_hub`], with another kubeconfig and extra flags.
     ///
     /// # Panics
-    /// When that does not come about.
+    /// If the wait times out.
     pub fn start_hub_as(&mut self, kubeconfig: &Path, flags: &[&str]) {
         self.start_hub_in(kubeconfig, flags, &[]);
     }
 
-    /// As [`Self::start_hub_as`], with variables in its environment.
+    /// Like [`Self::start_hub_as`], with environment variables.
     ///
     /// # Panics
-    /// When that does not come about.
+    /// If the wait times out.
     pub fn start_hub_in(&mut self, kubeconfig: &Path, flags: &[&str], variables: &[(&str, &str)]) {
         let hub = self.spawn_hub_with(kubeconfig, flags, variables);
         eventually("the hub is ready and leads", || {
@@ -310,7 +310,7 @@ impl Fleet {
         self.hub = Some(hub);
     }
 
-    /// The certificate that the hub's API server serves with, for another server on a loopback address.
+    /// The serving certificate of the hub's API server. Other servers on a loopback address can use it, too.
     #[must_use]
     pub fn tls(&self) -> charts::Tls {
         self.tls_of("hub")
@@ -327,14 +327,14 @@ impl Fleet {
         }
     }
 
-    /// What the hub has logged so far, over all its processes.
+    /// The combined log of all hub processes.
     #[must_use]
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.dir.join("hub.log")).unwrap_or_default()
     }
 
-    /// Ends the hub with SIGKILL. Its lease goes too, so that suites need not wait for the end of it after
-    /// each restart; `replicas.rs` is about that wait.
+    /// Kills the hub with SIGKILL. It also deletes the lease, so that the next hub doesn't wait for it to expire.
+    /// `replicas.rs` tests that wait.
     pub fn kill_hub(&mut self) {
         if let Some(hub) = self.hub.take() {
             drop(hub);
@@ -343,10 +343,10 @@ impl Fleet {
         }
     }
 
-    /// Tells the hub to end, and goes on with another one that stands by, as soon as that leads.
+    /// Sends SIGTERM to the hub, and waits until the standby `other` has taken over.
     ///
     /// # Panics
-    /// When it does not come to lead.
+    /// If the standby doesn't become the leader.
     pub fn hand_over(&mut self, other: HubProcess) {
         if let Some(hub) = &self.hub {
             hub.signal("TERM");
@@ -361,10 +361,10 @@ impl Fleet {
         self.hub.as_ref().map(|hub| hub.child.id())
     }
 
-    /// Fetches a page of the hub's.
+    /// Sends a GET request to the hub's metrics port.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// If the hub doesn't respond.
     pub fn http(&self, path: &str) -> std::io::Result<String> {
         match &self.hub {
             Some(hub) => hub.http(path),
@@ -381,18 +381,17 @@ impl Fleet {
             .unwrap_or_default()
     }
 
-    /// How many of them went to the hub's API server; see [`HubProcess::writes_on_hub`].
+    /// The number of writes to the hub's API server; see [`HubProcess::writes_on_hub`].
     #[must_use]
     pub fn writes_on_hub(&self) -> u64 {
         self.hub.as_ref().map_or(0, HubProcess::writes_on_hub)
     }
 
-    /// Mutating requests that a control plane has served for what hubs write, by its own count: the fleet's
-    /// kinds, and those that suites place. Statuses of member clusters are left out, for they hold the
-    /// heartbeats; so is what a cluster's own controllers write.
+    /// An API server's own counters of writes to the fleet's kinds and to the kinds that suites place. They exclude the
+    /// statuses of MemberClusters, which contain heartbeats, and writes by the cluster's own controllers.
     ///
     /// # Panics
-    /// When the control plane does not tell.
+    /// If the metrics can't be read.
     #[must_use]
     pub fn served_writes(&self, name: &str) -> Vec<String> {
         let text = self.kubectl(name, "get --raw /metrics");
@@ -427,11 +426,11 @@ impl Fleet {
         lines
     }
 
-    /// Waits until the hub has sent no mutating request for a while, and tells which it has sent so far.
-    /// What `counts` leaves out is not looked at.
+    /// Waits until the hub has stopped writing, and returns its write counters. Only the metric lines that `counts`
+    /// accepts are considered.
     ///
     /// # Panics
-    /// When it goes on writing for a minute.
+    /// If the hub keeps writing for a minute.
     #[must_use]
     pub fn settled(&self, counts: impl Fn(&str) -> bool) -> Vec<String> {
         let writes = || -> Vec<String> {
@@ -441,10 +440,10 @@ impl Fleet {
         unchanged_for(QUIET, writes)
     }
 
-    /// What kubectl reads, empty when there is no such object, kind or entry. Who waits and gets no answer asks
-    /// again.
+    /// Reads with kubectl. The result is empty if the object, kind or entry doesn't exist. Inside a wait, other errors
+    /// cause a retry.
     fn get_by_kubectl(&self, name: &str, what: &str, path: &str) -> String {
-        // As the reader does: the hub's claim is no placement's.
+        // Skip the hub's claim, as the reader does. It belongs to no placement.
         let without = match what {
             "appliedworks" => " --field-selector=metadata.name!=windlass-hub",
             _ => "",
@@ -469,7 +468,7 @@ impl Fleet {
     /// Stops or starts an API server of the fleet.
     ///
     /// # Panics
-    /// When that fails.
+    /// If the command fails.
     pub fn control(&self, command: &str, name: &str) {
         if let Some(simulated) = &self.simulated {
             let mut simulated = simulated.lock().unwrap_or_else(PoisonError::into_inner);
@@ -522,7 +521,7 @@ fn binary() -> PathBuf {
     if let Some(path) = std::env::var_os("WINDLASS_BINARY") {
         return path.into();
     }
-    // Tests lie in target/PROFILE/deps, examples beside; the binary is one folder up.
+    // Tests are in target/PROFILE/deps and examples in target/PROFILE/examples. The binary is one folder up.
     let mut path = std::env::current_exe().expect("a test knows where it is");
     path.pop();
     path.pop();
@@ -554,7 +553,7 @@ fn run(mut command: Command, input: Option<&str>) -> Result<String, String> {
     }
 }
 
-/// A field of a placement's condition; its type without the prefix that all of them have.
+/// A field of a placement's condition. `type_` omits the prefix `ClusterResourcePlacement`.
 #[must_use]
 pub fn condition(fleet: &Fleet, placement: &str, type_: &str, field: &str) -> String {
     let path =

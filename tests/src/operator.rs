@@ -1,14 +1,14 @@
-//! The operator of Runtimes, installed and run as whoever uses it does.
+//! Installs and runs the operator of Runtimes, as a user would.
 
 use std::path::{Path, PathBuf};
 
 use crate::{Fleet, HubProcess, root};
 
 impl Fleet {
-    /// Installs what deploy/operator has on a control plane.
+    /// Installs `deploy/operator` on a control plane.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the API server rejects a manifest.
     pub fn install_operator(&self, plane: &str) {
         let folder = root().join("deploy/operator");
         self.kubectl(
@@ -20,19 +20,19 @@ impl Fleet {
         );
     }
 
-    /// A kubeconfig of the operator's account, which has no more rights than deploy/operator gives.
+    /// A kubeconfig for the operator's account, which has only the rights of `deploy/operator`.
     ///
     /// # Panics
-    /// When it is not installed.
+    /// If the operator is not installed.
     #[must_use]
     pub fn operator_kubeconfig(&self, plane: &str) -> PathBuf {
         self.account_of(plane, "runtime-operator", "windlass-operator")
     }
 
-    /// Starts an operator with that account, and waits for nothing.
+    /// Starts an operator with its own account. Doesn't wait until it is ready.
     ///
     /// # Panics
-    /// When it can't be started.
+    /// If the process doesn't start.
     #[must_use]
     pub fn spawn_operator(
         &self,
@@ -43,10 +43,10 @@ impl Fleet {
         self.spawn_operator_as(&self.operator_kubeconfig(plane), flags, variables)
     }
 
-    /// As [`Self::spawn_operator`], with somebody else's kubeconfig.
+    /// Like [`Self::spawn_operator`], with another kubeconfig.
     ///
     /// # Panics
-    /// When it can't be started.
+    /// If the process doesn't start.
     #[must_use]
     pub fn spawn_operator_as(
         &self,

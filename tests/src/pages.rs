@@ -1,4 +1,4 @@
-//! Pages of docs/, whose commands suites run as they are written.
+//! Extracts the commands from pages in `docs/`, so that suites can run them unchanged.
 
 use std::process::Command;
 
@@ -7,7 +7,7 @@ use crate::{Fleet, root};
 /// The commands of a page, in order: the lines between fences.
 ///
 /// # Panics
-/// When there is no such page.
+/// If there is no such page.
 #[must_use]
 pub fn commands(page: &str) -> Vec<String> {
     let text = std::fs::read_to_string(root().join("docs").join(page)).expect("the page exists");
@@ -36,7 +36,7 @@ pub struct Example {
 /// The examples of a page whose commands span several lines, in order.
 ///
 /// # Panics
-/// When there is no such page.
+/// If there is no such page.
 #[must_use]
 pub fn examples(page: &str) -> Vec<Example> {
     let text = std::fs::read_to_string(root().join("docs").join(page)).expect("the page exists");
@@ -52,10 +52,10 @@ pub fn examples(page: &str) -> Vec<Example> {
     parts.chunks_exact(2).map(example).collect()
 }
 
-/// Runs a command in the folder of the kubeconfigs, as somebody who sits at the hub.
+/// Runs a shell command in the folder of the kubeconfigs, with `KUBECONFIG` set to the hub.
 ///
 /// # Panics
-/// When it fails.
+/// If the command fails.
 #[must_use]
 pub fn run(fleet: &Fleet, command: &str) -> String {
     let out = shell(fleet, command).output().expect("there is a shell");

@@ -1,4 +1,4 @@
-//! A hub process, as whoever runs it sees it.
+//! Observes and controls a hub process from outside.
 
 use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
@@ -10,10 +10,10 @@ pub struct HubProcess {
 }
 
 impl HubProcess {
-    /// Fetches a page of this process.
+    /// Sends a GET request to the process's metrics port, and returns the body.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// If the process doesn't respond.
     pub fn http(&self, path: &str) -> std::io::Result<String> {
         use std::io::{Read, Write};
         let mut stream = std::net::TcpStream::connect(("127.0.0.1", self.port))?;
@@ -28,21 +28,21 @@ impl HubProcess {
         Ok(body.unwrap_or_default())
     }
 
-    /// Whether it has read what it needs.
+    /// Whether `/readyz` reports that the process is ready.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.http("/readyz").is_ok_and(|text| text == "ok")
     }
 
-    /// Whether it leads.
+    /// Whether the process is the leader.
     #[must_use]
     pub fn leads(&self) -> bool {
         let metrics = self.http("/metrics").unwrap_or_default();
         metrics.lines().any(|line| line == "windlass_leader 1")
     }
 
-    /// Mutating requests that it has sent so far, as metric lines. The lease is left out: as heartbeats it
-    /// is renewed for ever. So are events: they are news of what has been written, and come a little later.
+    /// The metric lines that count the process's writes. They exclude the lease, which is renewed constantly, and
+    /// events, which follow other writes with a delay.
     #[must_use]
     pub fn writes(&self) -> Vec<String> {
         let text = self.http("/metrics").unwrap_or_default();
@@ -62,7 +62,7 @@ impl HubProcess {
             .collect()
     }
 
-    /// How many of them went to the hub's API server.
+    /// The number of writes to the hub's API server.
     #[must_use]
     pub fn writes_on_hub(&self) -> u64 {
         self.writes()
@@ -75,7 +75,7 @@ impl HubProcess {
     /// Sends a signal: `TERM`, `STOP`, `CONT`, `KILL`.
     ///
     /// # Panics
-    /// When it can't be sent.
+    /// If the signal can't be sent.
     pub fn signal(&self, signal: &str) {
         let status = Command::new("kill")
             .args([format!("-{signal}"), self.child.id().to_string()])
@@ -83,16 +83,16 @@ impl HubProcess {
         assert!(status.expect("kill runs").success(), "kill -{signal}");
     }
 
-    /// Its process id.
+    /// The process ID.
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// How it has ended; none while it runs.
+    /// The exit status, or `None` while the process runs.
     ///
     /// # Panics
-    /// When that can't be told.
+    /// If the status can't be read.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().expect("it is our child")
     }
@@ -100,7 +100,7 @@ impl HubProcess {
 
 impl Drop for HubProcess {
     fn drop(&mut self) {
-        // One that has ended already is as wanted.
+        // The process may have exited already.
         drop(self.child.kill());
         drop(self.child.wait());
     }

@@ -43,7 +43,7 @@ pub struct MutatingPolicies {
     pub variable: (&'static str, &'static str),
 }
 
-/// See [`MutatingPolicies`].
+/// Finds out how the API server's version enables MutatingAdmissionPolicy.
 ///
 /// # Panics
 /// If the server's version can't be read.

@@ -1,6 +1,5 @@
-//! Reads as `kubectl get -o jsonpath` does, without a process for each: suites poll, and starting kubectl
-//! costs a hundred times what the request does. What this does not know is kubectl's own business:
-//! [`Reader::get`] then tells nothing.
+//! An in-process `kubectl get -o jsonpath`. Suites poll, and starting kubectl costs a hundred times as much as the
+//! request. For an unsupported query, [`Reader::get`] returns `None`, and the caller runs kubectl.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -15,10 +14,10 @@ use windlass_sim::jsonpath;
 use crate::Fleet;
 use crate::agents::connect;
 
-/// Asks for all kinds of an API server in one answer.
+/// The `Accept` header for aggregated discovery.
 const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
-/// A kind as discovered.
+/// A kind from discovery.
 #[derive(Clone)]
 pub(crate) struct Kind {
     /// `api/v1` or `apis/GROUP/VERSION`.
@@ -27,21 +26,21 @@ pub(crate) struct Kind {
     pub(crate) is_namespaced: bool,
 }
 
-/// See the module.
+/// Keeps a client and the discovered kinds for each API server.
 pub(crate) struct Reader {
-    /// Made when it is needed: within another one it could not even be dropped.
+    /// Created on first use, because dropping a runtime inside another one panics.
     runtime: Option<tokio::runtime::Runtime>,
     servers: BTreeMap<String, Server>,
 }
 
 pub(crate) struct Server {
     pub(crate) client: Client,
-    /// In whose name requests are sent, if not in that of the kubeconfig's user.
+    /// The user to impersonate.
     pub(crate) user: Option<String>,
     kinds: BTreeMap<String, Kind>,
 }
 
-/// What kubectl's arguments ask for.
+/// The parsed arguments of `kubectl get`.
 #[derive(Debug, Default, PartialEq)]
 struct Query<'a> {
     kinds: Vec<&'a str>,
@@ -110,7 +109,7 @@ impl Reader {
         args: &str,
         input: Option<&str>,
     ) -> Result<String, String> {
-        // A thread of its own: the caller may be within another runtime.
+        // Use a new thread, because the caller may be inside another runtime.
         std::thread::scope(|scope| {
             let run = || {
                 let (runtime, server) = self.server(kubeconfig);
@@ -123,9 +122,9 @@ impl Reader {
         })
     }
 
-    /// What kubectl would print, empty when it would fail; none: kubectl has to be asked.
+    /// Returns what kubectl would print, or an empty string for NotFound. `None` means that kubectl must be run.
     pub(crate) fn get(&mut self, kubeconfig: &Path, what: &str, path: &str) -> Option<String> {
-        // Nobody may wait on one runtime within another.
+        // Blocking on a runtime inside another one panics.
         if tokio::runtime::Handle::try_current().is_ok() {
             return None;
         }
@@ -149,14 +148,14 @@ impl Reader {
 }
 
 impl Fleet {
-    /// A JSONPath of an object, as `kubectl get WHAT -o jsonpath=PATH` prints it; empty when there is no such
-    /// object, kind or entry. Who waits and gets no answer asks again.
+    /// Returns the output of `kubectl get WHAT -o jsonpath=PATH`. It is empty if the object, kind or entry doesn't
+    /// exist. Inside a wait, a failed request causes a retry.
     ///
     /// # Panics
-    /// When there is no answer, and nobody waits for one.
+    /// If the request fails outside a wait.
     #[must_use]
     pub fn get(&self, name: &str, what: &str, path: &str) -> String {
-        // One that died while it read has left nothing half done.
+        // A panic during a read leaves the reader consistent.
         let reader = self.reader.lock();
         let mut reader = reader.unwrap_or_else(std::sync::PoisonError::into_inner);
         if let Some(read) = reader.get(&self.kubeconfig(name), what, path) {
@@ -192,7 +191,7 @@ impl Server {
                 let path = format!("{folder}?labelSelector={}", labels.replace('=', "%3D"));
                 let mut list = self.fetch(&path, None).await?;
                 if let Some(items) = list["items"].as_array_mut() {
-                    // The hub's claim of the cluster is an AppliedWork, too, and no placement's.
+                    // The hub's claim on the cluster is an AppliedWork, too, but belongs to no placement.
                     items.retain(|item| {
                         kind.plural != "appliedworks" || item["metadata"]["name"] != "windlass-hub"
                     });
@@ -217,7 +216,7 @@ impl Server {
         self.client.request(request).await
     }
 
-    /// As [`Self::kind`], in kubectl's words.
+    /// Like [`Self::kind`], with kubectl's error message.
     pub(crate) async fn known(&mut self, name: &str) -> Result<Kind, String> {
         let kind = self.kind(name).await;
         kind.map_err(|error| match error {
@@ -228,7 +227,7 @@ impl Server {
         })
     }
 
-    /// By group, version and name.
+    /// Looks up a kind by group, version and name.
     pub(crate) async fn of_type(
         &mut self,
         group: &str,
@@ -263,7 +262,8 @@ impl Server {
         })
     }
 
-    /// By any of the names that kubectl takes. A kind that is not known may be new.
+    /// Looks up a kind by any name that kubectl accepts. An unknown name refreshes discovery, because the kind may be
+    /// new.
     async fn kind(&mut self, name: &str) -> Result<Kind, kube::Error> {
         if let Some(known) = self.kinds.get(name) {
             return Ok(known.clone());
@@ -279,7 +279,7 @@ impl Server {
     }
 }
 
-/// Each kind by each of its names, the one that kubectl takes first.
+/// Lists each kind under each of its names, in kubectl's order of precedence.
 fn discovered(answer: &Value) -> Vec<(String, Kind)> {
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

@@ -1,19 +1,20 @@
-//! A simulated fleet: the same folder of kubeconfigs as `hack/fleet` makes, with API servers in this process behind them.
+//! A simulated fleet. Its API servers run in this process, and its folder has the same kubeconfigs as with
+//! `hack/fleet`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use windlass_sim::{Backup, Certificate, Node, Server, Workloads};
 
-/// See the module. The servers end when it is dropped.
+/// The simulated API servers. They stop when this is dropped.
 pub(crate) struct Simulated {
     servers: BTreeMap<String, Server>,
     backups: BTreeMap<String, Backup>,
-    // Held so that the servers answer.
+    // Keeps the servers running.
     _runtime: tokio::runtime::Runtime,
 }
 
-/// The nodes that members of `hack/fleet` have.
+/// Adds the same nodes as `hack/fleet` does.
 fn add_nodes(server: &Server, member: &str) {
     let region = member.replace("member-", "region-");
     for (name, zone) in [("node-1", "a"), ("node-2", "b")] {
@@ -74,7 +75,7 @@ impl Simulated {
         }
     }
 
-    /// What `hack/fleet COMMAND DIR NAME` does.
+    /// The equivalent of `hack/fleet COMMAND DIR NAME`.
     pub(crate) fn control(&mut self, command: &str, name: &str) {
         let server = self
             .servers

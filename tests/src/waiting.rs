@@ -1,17 +1,17 @@
-//! Waiting for something to hold, by looking again and again.
+//! Waits for conditions by polling.
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
 thread_local! {
-    /// What went wrong in the look that this thread is at; none while it waits for nothing.
+    /// The errors of this thread's current poll. `None` outside a wait.
     static LOOK: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
 }
 
-/// Waits until something holds, for a minute at most.
+/// Waits up to a minute for a condition.
 ///
 /// # Panics
-/// When it does not come to hold.
+/// If the wait times out.
 pub fn eventually(what: &str, holds: impl FnMut() -> bool) {
     within(Duration::from_secs(60), what, holds);
 }
@@ -19,7 +19,7 @@ pub fn eventually(what: &str, holds: impl FnMut() -> bool) {
 /// Waits until the hub's counts have not changed for a while, and returns them.
 ///
 /// # Panics
-/// When they keep changing for a minute.
+/// If the counts keep changing for a minute.
 pub fn unchanged_for<T: PartialEq>(quiet: Duration, counts: impl Fn() -> T) -> T {
     let mut seen = (counts(), Instant::now());
     eventually("the hub is at rest", || {
@@ -32,14 +32,14 @@ pub fn unchanged_for<T: PartialEq>(quiet: Duration, counts: impl Fn() -> T) -> T
     seen.0
 }
 
-/// Waits until something holds. A look in which a question could not be answered does not count.
+/// Waits for a condition. A poll in which a request failed doesn't count.
 ///
 /// # Panics
-/// When it does not come to hold in time; then it says what went wrong in the last look.
+/// If the wait times out. The message has the errors of the last poll.
 pub fn within(limit: Duration, what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + limit;
     loop {
-        // A wait may be part of a look of another one.
+        // Waits can be nested.
         let outer = LOOK.replace(Some(Vec::new()));
         let held = holds();
         let wrong = LOOK.replace(outer).unwrap_or_default();
@@ -56,7 +56,7 @@ pub fn within(limit: Duration, what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// A question can't be answered. Who waits asks again; who does not has nothing to go on with.
+/// Reports a failed request. Inside a wait, this causes a retry. Outside, it panics.
 pub(crate) fn unanswered(why: &str) {
     let waits = LOOK.with_borrow_mut(|look| {
         if let Some(wrong) = look {
@@ -76,7 +76,7 @@ mod tests {
         let mut looks = 0;
         eventually("all is answered", || {
             looks += 1;
-            // A wait within the look keeps its troubles to itself.
+            // A nested wait has its own list of errors.
             eventually("something else", || true);
             if looks < 3 {
                 unanswered("no answer");

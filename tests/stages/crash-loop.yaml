@@ -1,4 +1,4 @@
-# For kwok: a Pod with this label crashes for ever.
+# For kwok: a Pod with this label crashes in a loop.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -16,7 +16,7 @@ spec:
     - key: '.status.phase'
       operator: 'In'
       values: ['Pending']
-  # The stage that makes Pods ready has none.
+  # The stage that makes Pods ready has no weight, so this one wins.
   weight: 1
   next:
     statusTemplate: |

@@ -1,6 +1,6 @@
-//! Charts and where they are kept, for suites about add-ons: packed, indexed and pushed by the real Helm
-//! ([`Helm`]), in a folder behind a web server that can be told to misbehave ([`Web`]), or in a real registry
-//! ([`Registry`]). All of them listen on a loopback address.
+//! Charts and chart repositories for the add-on suites. The real [`Helm`] packs, indexes and pushes charts.
+//! They are served by a web server that can inject faults ([`Web`]), or by a real registry ([`Registry`]).
+//! Both listen on a loopback address.
 //!
 //! ```no_run
 //! use windlass_tests::charts::{Chart, Helm, Web};
@@ -43,7 +43,7 @@ impl Chart {
         }
     }
 
-    /// Further lines of its Chart.yaml.
+    /// Appends lines to `Chart.yaml`.
     #[must_use]
     pub fn with(mut self, lines: &str) -> Self {
         self.metadata.push_str(lines);
@@ -51,7 +51,7 @@ impl Chart {
         self
     }
 
-    /// A file of it, such as `templates/app.yaml` or `values.yaml`.
+    /// Adds a file, such as `templates/app.yaml` or `values.yaml`.
     #[must_use]
     pub fn file(mut self, path: &str, text: &str) -> Self {
         self.files.push((path.to_owned(), text.to_owned()));
@@ -59,7 +59,7 @@ impl Chart {
     }
 }
 
-/// The real Helm with a folder of its own, which goes when it is dropped.
+/// Runs the real Helm in a temporary folder. The folder is deleted when this is dropped.
 #[derive(Debug)]
 pub struct Helm {
     dir: PathBuf,
@@ -80,10 +80,10 @@ pub(crate) fn tools() -> &'static Path {
 }
 
 impl Helm {
-    /// Makes its folder.
+    /// Creates the temporary folder.
     ///
     /// # Panics
-    /// When that can't be made.
+    /// If the folder can't be created.
     #[must_use]
     pub fn new(suite: &str) -> Self {
         let name = format!("windlass-{suite}-charts-{}", std::process::id());
@@ -104,10 +104,10 @@ impl Helm {
         self.dir.join(name)
     }
 
-    /// Runs Helm within the folder; what it prints.
+    /// Runs Helm in the folder, and returns its output.
     ///
     /// # Panics
-    /// When it fails.
+    /// If Helm fails.
     pub fn run(&self, args: &[&str]) -> String {
         let home = self.dir.join("home");
         let out = Command::new(Self::binary())
@@ -123,13 +123,13 @@ impl Helm {
         String::from_utf8_lossy(&out.stdout).into_owned()
     }
 
-    /// Packs a chart into a folder within Helm's own; where the archive is.
+    /// Packs a chart into a subfolder, and returns the archive's path.
     ///
     /// # Panics
-    /// When Helm does not take it.
+    /// If Helm rejects the chart.
     pub fn pack(&self, folder: &str, chart: &Chart) -> PathBuf {
         let source = self.dir.join("source").join(&chart.name);
-        // What another version left behind is no part of this one.
+        // Remove the files of the previous version.
         drop(std::fs::remove_dir_all(&source));
         let metadata = format!(
             "apiVersion: v2\nname: {}\nversion: '{}'\n{}",
@@ -147,10 +147,10 @@ impl Helm {
         self.dir.join(folder).join(archive)
     }
 
-    /// Writes `index.yaml` of a folder of archives, and gives its text.
+    /// Writes `index.yaml` for a folder of archives, and returns its content.
     ///
     /// # Panics
-    /// When Helm fails.
+    /// If Helm fails.
     pub fn index(&self, folder: &str) -> String {
         self.run(&["repo", "index", folder]);
         let path = self.dir.join(folder).join("index.yaml");

@@ -15,37 +15,37 @@ pub enum Auth {
     Basic,
 }
 
-/// A server's certificate and key, and the authority that has signed it: files in PEM.
+/// The PEM files of a TLS server.
 #[derive(Clone, Debug)]
 pub struct Tls {
-    /// Certificate, for 127.0.0.1 and localhost.
+    /// The server's certificate, for 127.0.0.1 and localhost.
     pub certificate: PathBuf,
-    /// Its key.
+    /// The server's private key.
     pub key: PathBuf,
-    /// Certificate of the authority.
+    /// The CA certificate.
     pub authority: PathBuf,
 }
 
-/// See the module. It ends when it is dropped.
+/// A running registry. It stops when this is dropped.
 pub struct Registry {
     child: Child,
     port: u16,
     dir: PathBuf,
 }
 
-/// Of [`Registry::PASSWORD`], in bcrypt.
+/// The bcrypt hash of [`Registry::PASSWORD`].
 const HASH: &str = "$2y$05$windlassRegistrySaltAOzXiOaBprJSw/Tpgvaz653hkYCrHk82a";
 
 impl Registry {
-    /// Who may use a registry with [`Auth::Basic`].
+    /// The user name for [`Auth::Basic`].
     pub const USER: &str = "harbourmaster";
-    /// Their password.
+    /// The password for [`Auth::Basic`].
     pub const PASSWORD: &str = "tide-table-77";
 
-    /// Starts one that holds nothing. With `tls` it speaks HTTPS, else plain HTTP.
+    /// Starts an empty registry. It serves HTTPS with `tls`, and plain HTTP without.
     ///
     /// # Panics
-    /// When it does not start.
+    /// If it does not start.
     #[must_use]
     pub fn start(suite: &str, auth: Auth, tls: Option<&Tls>) -> Self {
         let port = std::net::TcpListener::bind("127.0.0.1:0")
@@ -82,10 +82,10 @@ impl Registry {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Pushes an archive with the real Helm, below a path such as `charts`.
+    /// Pushes an archive with the real Helm, under a path such as `charts`.
     ///
     /// # Panics
-    /// When the registry does not take it.
+    /// If the registry rejects the archive.
     pub fn push(&self, helm: &Helm, archive: &Path, path: &str, tls: Option<&Tls>) {
         let to = format!("oci://{}/{path}", self.host());
         let archive = archive.to_string_lossy();
@@ -124,7 +124,7 @@ fn configuration(port: u16, dir: &Path, auth: Auth, tls: Option<&Tls>) -> String
 
 impl Drop for Registry {
     fn drop(&mut self) {
-        // One that has ended already is as wanted.
+        // The process may have exited already.
         drop(self.child.kill());
         drop(self.child.wait());
         drop(std::fs::remove_dir_all(&self.dir));

@@ -1,4 +1,4 @@
-//! A web server that serves folders, does as it is told, and remembers what it was asked.
+//! A web server that serves folders or scripted replies, and records requests.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,18 +12,18 @@ use axum::http::header::{AUTHORIZATION, CONTENT_LENGTH, ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, Response, StatusCode};
 use futures::{StreamExt, stream};
 
-/// What is answered.
+/// A scripted response.
 #[derive(Clone, Debug)]
 pub enum Reply {
-    /// A status and a body. A body with 200 has an `ETag` by its content, and `If-None-Match` is heeded.
+    /// A status and a body. With status 200, the response has an `ETag`, and the server honours `If-None-Match`.
     Whole(u16, Vec<u8>),
-    /// As [`Self::Whole`], with further headers.
+    /// A status, headers and a body.
     With(u16, Vec<(&'static str, String)>, Vec<u8>),
     /// The connection breaks in the middle of this body.
     Cut(Vec<u8>),
-    /// The body begins so, and goes on never.
+    /// Sends the start of a body, and then hangs.
     Stuck(Vec<u8>),
-    /// Only for this value of the header `Authorization`; 401 for all others.
+    /// Requires this `Authorization` header. Other requests get 401.
     Guarded(String, Box<Reply>),
 }
 
@@ -41,14 +41,14 @@ impl Reply {
     }
 }
 
-/// What was asked.
+/// A recorded request.
 #[derive(Clone, Debug)]
 pub struct Request {
     /// Path, without the query.
     pub path: String,
-    /// When.
+    /// The time of arrival.
     pub at: Instant,
-    /// Status of the answer.
+    /// The status of the response.
     pub status: u16,
 }
 
@@ -59,19 +59,19 @@ struct State {
     requests: Vec<Request>,
 }
 
-/// See the module. It ends when it is dropped.
+/// A running web server. It stops when this is dropped.
 pub struct Web {
     port: u16,
     state: Arc<Mutex<State>>,
-    // Held so that the server lives.
+    // Keeps the server running.
     _runtime: tokio::runtime::Runtime,
 }
 
 impl Web {
-    /// Starts one that answers 404 to everything.
+    /// Starts a server that responds to every request with 404.
     ///
     /// # Panics
-    /// When there is no port for it.
+    /// If no port is free.
     #[must_use]
     pub fn start() -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -102,18 +102,18 @@ impl Web {
         format!("http://127.0.0.1:{}", self.port)
     }
 
-    /// Answers so at a path from now on, whatever a folder has there.
+    /// Sets the response for a path. It takes precedence over a file in a served folder.
     pub fn reply(&self, path: &str, reply: Reply) {
         self.lock().replies.insert(path.to_owned(), reply);
     }
 
-    /// Serves a folder's files below a path, as they are when they are asked for.
+    /// Serves a folder under a path. Files are read for each request.
     pub fn serve(&self, path: &str, folder: &Path) {
         let (path, folder) = (path.to_owned(), folder.to_owned());
         self.lock().folders.insert(path, folder);
     }
 
-    /// What was asked at a path so far, oldest first.
+    /// The requests for a path, oldest first.
     #[must_use]
     pub fn requests(&self, path: &str) -> Vec<Request> {
         let state = self.lock();
@@ -121,7 +121,7 @@ impl Web {
         at_path.cloned().collect()
     }
 
-    /// How often anything was asked so far.
+    /// The total number of requests.
     #[must_use]
     pub fn count(&self) -> usize {
         self.lock().requests.len()
@@ -185,7 +185,7 @@ fn respond(reply: Reply, asked: &HeaderMap) -> Response<Body> {
             let more = body.len() + 1000;
             let first = stream::iter([Ok(Bytes::from(body))]);
             let cut = stream::once(async {
-                // What was written before goes out first.
+                // Let the server send the first part before the error.
                 tokio::task::yield_now().await;
                 Err(std::io::Error::other("cut"))
             });

@@ -1,10 +1,10 @@
-//! kubectl's arguments, as suites give them: words without spaces in them.
+//! Parses kubectl's arguments. Quoting is not supported, so an argument can't contain spaces.
 
 use std::time::Duration;
 
 use super::Outcome;
 
-/// Flags that have a value behind them, and by which name they are known here.
+/// The flags that take a value, each with its canonical name.
 const WITH_VALUE: [(&str, &str); 27] = [
     ("--as", "--as"),
     ("-n", "-n"),
@@ -35,7 +35,7 @@ const WITH_VALUE: [(&str, &str); 27] = [
     ("--wait", "--wait"),
 ];
 
-/// See the module.
+/// A parsed command line.
 pub(super) struct Args {
     pub(super) words: Vec<String>,
     flags: Vec<(String, String)>,
@@ -63,7 +63,7 @@ impl Args {
                 flag
             };
             let known = WITH_VALUE.iter().find(|(name, _)| *name == flag);
-            // These two may stand alone.
+            // The value of these two flags is optional.
             let takes_one = known.is_some_and(|(_, name)| !["--wait", "--dry-run"].contains(name));
             let value = match given {
                 Some(value) => value,
@@ -110,8 +110,8 @@ impl Args {
             .map(Duration::from_secs)
     }
 
-    /// The objects that are meant, as kinds and names: `cm a b`, `cm/a`, or `cm,svc` for all of them. Words with a sign of
-    /// labels in them are none.
+    /// The kinds and names that the command targets: `cm a b`, `cm/a`, or `cm,svc` for all objects of these kinds.
+    /// Label arguments (`key=value`, `key-`) are skipped.
     pub(super) fn targets(&self) -> Outcome<Vec<(String, Option<String>)>> {
         let words = self
             .words

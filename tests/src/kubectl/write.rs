@@ -13,7 +13,7 @@ use crate::reader::Server;
 const JSON: &str = "application/json";
 const MERGE: &str = "application/merge-patch+json";
 
-/// The objects of a text, or of a kustomization.
+/// Reads the objects from a file, standard input or a kustomization.
 fn documents(args: &Args, input: &str) -> Outcome<Vec<Value>> {
     if let Some(folder) = args.value("-k") {
         return kustomized(Path::new(folder));
@@ -40,7 +40,7 @@ fn read(text: &str) -> Outcome<Vec<Value>> {
     Ok(found)
 }
 
-/// What a kustomization lists. Patches and images are left out: no simulated suite is about those.
+/// The resources of a kustomization. Patches and images are ignored, because no simulated suite tests them.
 fn kustomized(folder: &Path) -> Outcome<Vec<Value>> {
     let path = folder.join("kustomization.yaml");
     let text =
@@ -65,7 +65,7 @@ fn kustomized(folder: &Path) -> Outcome<Vec<Value>> {
     Ok(found)
 }
 
-/// Where the objects of that kind are, and the object's name.
+/// Returns the object's collection path and name.
 async fn place(server: &mut Server, args: &Args, object: &Value) -> Outcome<(String, String)> {
     let (group, version) = text(object, "/apiVersion")
         .split_once('/')
@@ -102,7 +102,7 @@ fn told(object: &Value, done: &str) -> String {
     )
 }
 
-/// Does the same to each object. What fails does not keep the others from it.
+/// Runs the action for each object, and continues after errors.
 async fn each(
     server: &mut Server,
     args: &Args,
@@ -137,7 +137,7 @@ async fn each(
 }
 
 pub(super) async fn apply(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
-    // On the client's side, whoever has a field loses it.
+    // A client-side apply overwrites the fields of other managers.
     let is_server_side = args.has("--server-side");
     let force = !is_server_side || args.has("--force-conflicts");
     let manager = if is_server_side {
@@ -296,7 +296,7 @@ pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> Out
     }
     let deadline = std::time::Instant::now() + args.duration("--timeout").unwrap_or(PATIENCE);
     for (path, uid) in uids.iter().filter(|_| waits) {
-        // One that was made anew is another one.
+        // A recreated object has another UID, and counts as deleted.
         while send(server, "GET", path, "", None)
             .await
             .is_ok_and(|live| live.pointer("/metadata/uid") == uid.as_ref())
@@ -315,7 +315,7 @@ pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> Out
         .collect())
 }
 
-/// Where the objects are that a command names.
+/// The paths of the objects that a command names.
 async fn places(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
     let mut paths = Vec::new();
     for (kind, name) in args.targets()? {

@@ -1,5 +1,5 @@
-//! Add-on repositories on a real API server: charts packed, indexed and pushed by the real Helm, in folders
-//! behind a web server that can be told to misbehave, and in a real registry.
+//! Add-on repositories. The real Helm packs, indexes and pushes the charts. They are served by a web server that can
+//! inject faults, and by a real registry.
 
 mod changes;
 mod faults;
@@ -15,20 +15,20 @@ use windlass_status::kstatus;
 use windlass_tests::charts::{Helm, Registry, Web};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
-/// Of the classic repository that asks for one.
+/// The password of the classic repository that requires one.
 const PASSWORD: &str = "bollard-and-cleat";
-/// What no registry takes.
+/// A password that every server rejects.
 const WRONG_PASSWORD: &str = "guessed-by-a-gull";
-/// In the query of a url, and in a url that a server redirects to.
+/// A secret in a URL's query, and in the target of a redirect.
 const IN_URL: &str = "token-in-a-url";
 
-/// Read, and all written.
+/// The conditions of a repository that was fetched, and whose AddonCharts were written.
 const HEALTHY: &str = "Ready=True/Success Synced=True/Success";
 
-/// Everything that the hub can tell: no credential is in any of it.
+/// The most verbose log level. Even this must not show credentials.
 const LOUD: (&str, &str) = ("WINDLASS_LOG_LEVEL", "trace");
 
-/// What all of it runs on.
+/// The fixture of all scenarios.
 struct Bed {
     fleet: Fleet,
     helm: Helm,
@@ -42,19 +42,19 @@ impl Bed {
         self.fleet.apply("hub", &repository(name, spec));
     }
 
-    /// A merge patch without blanks.
+    /// Applies a merge patch, which must not contain spaces.
     fn patch(&self, name: &str, patch: &str) {
         let args = format!("patch addonrepo {name} --type merge -p {patch}");
         self.fleet.kubectl("hub", &args);
     }
 
-    /// As the API server has it.
+    /// Reads a repository from the API server.
     fn object(&self, name: &str) -> Value {
         let text = self.fleet.get("hub", &format!("addonrepo {name}"), "{}");
         serde_json::from_str(&text).unwrap_or_default()
     }
 
-    /// Waits until a repository's conditions are these and no other ones, and until kstatus says that.
+    /// Waits until a repository has exactly these conditions and this kstatus verdict.
     fn stands(&self, name: &str, conditions: &str, verdict: kstatus::Status) -> Value {
         let seen = Last::default();
         eventually(&format!("{name}: {conditions}, {verdict}"), || {
@@ -85,7 +85,7 @@ impl Bed {
         charts.iter().map(|chart| offer(&chart["spec"])).collect()
     }
 
-    /// Asks for an attempt, and waits until it was made.
+    /// Requests a sync, and waits until the hub has attempted it.
     fn sync(&self, name: &str, request: &str) {
         self.ask(name, request);
         eventually("the attempt was made", || {
@@ -100,7 +100,7 @@ impl Bed {
         self.fleet.kubectl("hub", &args);
     }
 
-    /// How often the web server was asked for an index, by path of the folder.
+    /// The number of requests for a folder's index.
     fn asked(&self, folder: &str) -> usize {
         self.web.requests(&format!("{folder}/index.yaml")).len()
     }
@@ -118,7 +118,7 @@ impl Bed {
     }
 }
 
-/// What was seen last; shown when the test fails.
+/// The last observed state, which is printed if the test fails.
 #[derive(Default)]
 struct Last(RefCell<String>);
 
@@ -182,7 +182,7 @@ fn condition<'a>(object: &'a Value, type_: &str) -> &'a Value {
         .unwrap_or(&Value::Null)
 }
 
-/// A message of a condition; empty where there is none.
+/// The message of a condition, or an empty string.
 fn message<'a>(object: &'a Value, type_: &str) -> &'a str {
     text_of(&condition(object, type_)["message"])
 }
@@ -191,7 +191,7 @@ fn verdict_of(object: &Value) -> kstatus::Status {
     kstatus::compute(object, jiff::Timestamp::UNIX_EPOCH).status
 }
 
-/// Whether status and conditions are about the present generation.
+/// Whether the status and its conditions describe the current generation.
 fn is_of_now(object: &Value) -> bool {
     let generation = &object["metadata"]["generation"];
     let all = object["status"]["conditions"].as_array();
@@ -266,7 +266,7 @@ fn no_credential_is_shown(bed: &mut Bed) {
         ("charts", "addoncharts"),
     ] {
         let mut text = bed.fleet.get("hub", what, "{.items}");
-        // A url in a spec is what the user wrote.
+        // Skip the spec: its URL is the user's own input.
         if what == "addonrepositories" {
             text = bed.fleet.get("hub", what, "{.items[*].status}");
         }

@@ -1,4 +1,4 @@
-//! A component whose objects a Helm chart makes.
+//! A component whose objects come from a Helm chart.
 
 use std::sync::Arc;
 

@@ -23,7 +23,7 @@ fn clusters() {
     let mut said = Vec::new();
     for command in commands("clusters.md") {
         if command.ends_with("--force") {
-            // The page has come to the cluster that is dead.
+            // The page has reached its section on unreachable clusters.
             fleet.apply("hub", PLACEMENT);
             eventually("it has something that it can leave behind", || {
                 fleet.get("member-3", "ns app", "{.metadata.ownerReferences[*].name}") == "app-work"

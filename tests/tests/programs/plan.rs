@@ -1,4 +1,4 @@
-//! `windlass plan` says what the hub then does, and does nothing itself.
+//! `windlass plan` predicts what the hub does, and writes nothing.
 
 mod deletions;
 
@@ -58,7 +58,7 @@ fn json(fleet: &Fleet, args: &[&str]) -> Value {
     told
 }
 
-/// What is said of each cluster: `NAME FATE`.
+/// `NAME FATE` for each cluster in the plan.
 fn fates(told: &Value) -> Vec<String> {
     let clusters = told["decided"]["clusters"].as_array().unwrap();
     let of = |c: &Value| {
@@ -73,7 +73,7 @@ fn fates(told: &Value) -> Vec<String> {
     fates
 }
 
-/// What changes, step by step: `KIND NAME, …`.
+/// `KIND NAME, …` for each step of the rollout.
 fn steps(told: &Value) -> Vec<String> {
     let steps = told["decided"]["rollout"]["steps"].as_array().unwrap();
     let step = |step: &Value| {
@@ -100,7 +100,7 @@ fn available(fleet: &Fleet, index: &str) -> bool {
         && fleet.get("hub", "crp web", "{.status.observedResourceIndex}") == index
 }
 
-/// Clusters of the bindings, in the order in which they were written last.
+/// The bindings' clusters, in the order of the bindings' last writes.
 fn by_last_write(fleet: &Fleet) -> Vec<String> {
     let text = fleet.kubectl("hub", "get clusterresourcebindings -o json");
     let list: Value = serde_json::from_str(&text).unwrap();
@@ -187,7 +187,7 @@ spec:
     assert_eq!(variants.len(), 2);
 }
 
-/// As docs/preview-a-change.md has it.
+/// Follows docs/preview-a-change.md.
 fn a_new_placement(fleet: &Fleet) {
     fleet.apply("hub", NAMESPACE);
     fleet.apply("hub", &config(1));
@@ -211,7 +211,7 @@ fn a_new_placement(fleet: &Fleet) {
             eventually("the placement is available", || available(fleet, "0"));
         }
     }
-    // The page shows the first answer as it is.
+    // The page shows the output of the first command verbatim.
     let page = std::fs::read_to_string(root().join("docs/preview-a-change.md")).unwrap();
     for line in said[0].lines() {
         assert!(

@@ -1,4 +1,4 @@
-//! Delivery by agents beside delivery by push: 50 clusters with agents that are played, two real members.
+//! Pull and push delivery side by side: 50 clusters with fake agents, and two members in push mode.
 
 mod leaving;
 mod modes;
@@ -58,7 +58,7 @@ fn cluster(name: &str) -> String {
     )
 }
 
-/// Writes of the hub so far, as `verb resource[/subresource]`.
+/// The hub's successful writes so far, keyed by `verb resource[/subresource]`.
 fn counts(fleet: &Fleet) -> BTreeMap<String, u64> {
     let label = |line: &str, key: &str| -> String {
         let value = line.split_once(&format!("{key}=\""));
@@ -78,7 +78,7 @@ fn counts(fleet: &Fleet) -> BTreeMap<String, u64> {
     counts
 }
 
-/// What was written while something went on.
+/// The hub's writes while `what` runs.
 fn written(fleet: &Fleet, what: impl FnOnce()) -> BTreeMap<String, u64> {
     let before = counts(fleet);
     what();
@@ -101,7 +101,7 @@ fn entry(fleet: &Fleet, cluster: &str, field: &str) -> String {
     fleet.get("hub", "crp web", &path)
 }
 
-/// A fleet, and the agents that are played on it.
+/// A fleet and its fake agents.
 struct Bed {
     agents: Agents,
     fleet: Fleet,
@@ -174,7 +174,7 @@ fn agents_join(fleet: &Fleet) {
     }
     assert_eq!(sum("update memberclusters"), AGENTS, "{joined:?}");
     let statuses = sum("update memberclusters/status");
-    // ReadyToJoin by itself only where an agent took more than two seconds.
+    // ReadyToJoin costs a separate write only if an agent takes more than two seconds.
     assert!((AGENTS..=2 * AGENTS).contains(&statuses), "{joined:?}");
     assert!(sum("create events") <= 10, "{joined:?}");
     let own = "ns fleet-member-agent-07";
@@ -215,7 +215,7 @@ fn an_agent_may_do_what_it_must_and_no_more(fleet: &Fleet) {
     ] {
         assert!(!may(verb, what, own), "{verb} {what}");
     }
-    // Guard rails that come later are none for an agent in its own namespace.
+    // Guard rails that are installed later don't restrict an agent in its own namespace.
     let file = windlass_tests::root().join("deploy/guard-rails/bypass.yaml");
     fleet.kubectl("hub", &format!("apply --server-side -f {}", file.display()));
     eventually("every agent is let past the guard rails", || {
@@ -248,7 +248,7 @@ fn a_placement_reaches_both(fleet: &Fleet) {
     assert_eq!(sum("create works"), AGENTS, "{placed:?}");
     assert_eq!(sum("update works"), 0, "{placed:?}");
     assert_eq!(sum("create clusterresourcebindings"), AGENTS + 2);
-    // One per agent, unless answers take seconds; the two members in push mode report their steps.
+    // One write per agent, unless it takes seconds to respond. The two members in push mode report each step.
     let statuses = sum("update clusterresourcebindings/status");
     assert!(statuses <= AGENTS * 3 / 2 + 2 * 4, "{placed:?}");
     let work = "work web-work -n fleet-member-agent-07";
@@ -268,7 +268,7 @@ fn a_placement_reaches_both(fleet: &Fleet) {
     assert_eq!(digests.len(), AGENTS + 2);
     digests.dedup();
     assert_eq!(digests.len(), 1, "both modes are about the same");
-    // Each server adds it, and KubeFleet's agent would report a difference without it (FullComparison).
+    // Every API server adds this finalizer. Without it, KubeFleet's agent would report a difference (FullComparison).
     let finalizers = "{.spec.workload.manifests[0].spec.finalizers[*]}";
     assert_eq!(fleet.get("hub", work, finalizers), "kubernetes");
     let owners = fleet.get("hub", work, "{.metadata.ownerReferences}");
@@ -295,7 +295,7 @@ fn a_change_costs_three_writes_per_cluster(fleet: &Fleet) {
     assert_eq!(fleet.get("hub", work, path), "2");
 }
 
-/// Heartbeats within the period of one are none of the hub's writes.
+/// Extra heartbeats within one heartbeat period cause no writes by the hub.
 fn heartbeats_are_gathered(Bed { agents, fleet }: &Bed) {
     let heard = |cluster: &str| {
         let path = "{.status.agentStatus[0].lastReceivedHeartbeat}";
@@ -366,7 +366,7 @@ fn trouble_is_told(Bed { agents, fleet }: &Bed) {
         let path = "conditions[?(@.type==\"Available\")].status";
         entry(fleet, "agent-03", path) == "True"
     });
-    // One that says nothing holds up nobody else, and is named.
+    // A silent agent doesn't block the others, and the status shows it.
     agents.behave("agent-03", Behaviour::Silent);
     fleet.apply("hub", &APP.replace("'1'", "'3'"));
     eventually("all the others have it", || {
@@ -393,7 +393,7 @@ fn differences_are_reported(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp diffs --timeout=60s");
 }
 
-/// ClusterResourcePlacement `other.x` and ResourcePlacement `other/x` want a Work of one name.
+/// The Works of ClusterResourcePlacement `other.x` and ResourcePlacement `other/x` would have the same name.
 fn names_that_read_the_same_do_not_meet(fleet: &Fleet) {
     let policy = "policy: {placementType: PickFixed, clusterNames: [agent-05]}";
     fleet.apply(
@@ -472,7 +472,7 @@ fn a_cluster_leaves_with_what_it_has(Bed { agents, fleet }: &Bed) {
     eventually("the placement has forgotten it", || {
         !fleet.get("hub", "crp web", path).contains("agent-10")
     });
-    // It may come back under its name.
+    // The cluster can rejoin under the same name.
     fleet.apply("hub", &cluster("agent-10"));
     eventually("it has joined again, and has the placement", || {
         entry(fleet, "agent-10", "observedResourceIndex") == "2" && is_available_at(fleet, "2")

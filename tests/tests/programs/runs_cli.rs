@@ -1,10 +1,10 @@
-//! The page about update runs, whose commands are run as they are written: people make, start, approve, stop,
-//! resume and undo runs with the binary.
+//! Runs the commands of the page about update runs unchanged. They create, start, approve, stop, resume and roll back
+//! runs.
 
 use windlass_tests::pages::{commands, run};
 use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 
-/// How a run is told to stand.
+/// The state that `windlass run show` reports.
 fn state(fleet: &Fleet, name: &str) -> String {
     told(fleet, name)["state"]
         .as_str()
@@ -16,7 +16,7 @@ fn told(fleet: &Fleet, name: &str) -> serde_json::Value {
     serde_json::from_str(&run(fleet, &format!("windlass run show {name} -o json"))).unwrap()
 }
 
-/// Replicas of the app on each member, `-` where it is not.
+/// The app's replicas on each member, or `-` if it is not there.
 fn replicas(fleet: &Fleet) -> String {
     let of = |member: &&str| {
         let found = fleet.get(member, "-n web deploy app", "{.spec.replicas}");
@@ -73,7 +73,7 @@ fn set_up() -> Fleet {
     for member in ["member-1", "member-2", "member-3"] {
         fleet.join(member);
     }
-    // The commands are run from the repository, where the kubeconfigs are not.
+    // The page's commands expect `docs` in the working directory, which is the folder of the kubeconfigs.
     let docs = fleet.kubeconfig("hub").with_file_name("docs");
     std::os::unix::fs::symlink(root().join("docs"), docs).unwrap();
     fleet
@@ -87,7 +87,7 @@ fn people_roll_out_in_stages(fleet: &Fleet) {
     }
 }
 
-/// What has to be so before a command of the page.
+/// Waits for the precondition of a command on the page.
 fn before(fleet: &Fleet, command: &str) {
     match command {
         "windlass run start web-1" | "windlass run start web-2" => {
@@ -114,7 +114,7 @@ fn before(fleet: &Fleet, command: &str) {
     }
 }
 
-/// What a command of the page says.
+/// Checks the output and the effect of a command on the page.
 fn after(fleet: &Fleet, command: &str, said: &str) {
     let expected = match command {
         "windlass run start web-1" => "To follow it: windlass run watch web-1",
@@ -136,7 +136,7 @@ fn after(fleet: &Fleet, command: &str, said: &str) {
     }
 }
 
-/// The page has asked for a rollback.
+/// The page has already started a rollback.
 fn goes_back(fleet: &Fleet) {
     let runs = run(fleet, "windlass run list web -o json");
     let runs: serde_json::Value = serde_json::from_str(&runs).unwrap();
@@ -199,7 +199,7 @@ fn what_is_no_move_is_refused(fleet: &Fleet) {
     assert!(said.contains("has not been started"), "{said}");
 }
 
-/// What a team with rights in one namespace has there.
+/// The objects of a team with rights in one namespace.
 const TEAM: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 ---

@@ -1,4 +1,4 @@
-//! Runtimes placed on members, by a hub that has placed their operator there too: how they stand rolls up.
+//! The hub places Runtimes and their operator on members, and rolls up the Runtimes' statuses.
 
 use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
 
@@ -25,7 +25,7 @@ spec:
   strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 1}}
 ";
 
-/// What the placement says of a cluster's availability: status and message.
+/// The status and message of a cluster's Available condition in the placement.
 fn on(fleet: &Fleet, member: &str) -> String {
     let cluster = format!("{{.status.placementStatuses[?(@.clusterName==\"{member}\")]");
     let condition = ".conditions[?(@.type==\"Available\")]";
@@ -58,7 +58,7 @@ fn secret(fleet: &Fleet, member: &str) {
     );
 }
 
-/// The hub has placed the operator; it runs on each member, as the account that came with it.
+/// Places the operator, and runs it on each member with its own account.
 fn operators(fleet: &Fleet) -> Vec<HubProcess> {
     let folder = windlass_tests::root().join("deploy/operator");
     let apply = format!("apply --server-side -k {}", folder.display());
@@ -96,7 +96,7 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
     MEMBERS.iter().for_each(|member| fleet.join(member));
     let _operators = operators(&fleet);
 
-    // One cluster has the Secret that the Runtime names, the other one has not.
+    // Only one cluster has the Secret that the Runtime refers to.
     fleet.apply("hub", CHAT);
     for member in MEMBERS {
         eventually("the namespace is placed", || {
@@ -129,7 +129,7 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
     secret(&fleet, "member-2");
     eventually("it is available everywhere", || is_available(&fleet));
 
-    // Scaled to zero counts, and shows.
+    // A Runtime that is scaled to zero counts as available, and the message says so.
     fleet.kubectl(
         "hub",
         "patch rt chat -n ai --type=merge -p {\"spec\":{\"replicas\":0}}",

@@ -1,5 +1,4 @@
-//! Addons on a real fleet: charts packed by the real Helm, rendered by it, and what a user sees of them on the hub
-//! and on two members.
+//! Addons on a hub and two members. The real Helm packs and renders the charts.
 #![allow(
     clippy::disallowed_methods,
     reason = "the suite prints how long steps take"

@@ -1,4 +1,4 @@
-//! What the API server takes and refuses by schema and CEL, in both served versions.
+//! The schemas and CEL rules of the CRDs, in both served versions.
 
 mod runs;
 mod runtimes;
@@ -8,7 +8,7 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 use self::tables::{CHANGES, CHOICES, CLUSTERS, FIELDS, OK, SELECTORS, TERMS};
 
-/// Requests that are sent together, and what is expected of each.
+/// Manifests that are sent together, and the expected result of each.
 #[derive(Default)]
 struct Batch {
     manifests: Vec<String>,
@@ -16,7 +16,7 @@ struct Batch {
 }
 
 impl Batch {
-    /// A manifest of the object `row-N`, or of that name; what it is about, and what a refusal says.
+    /// Adds a manifest with the name `row-N`, a description, and the expected error.
     fn add(&mut self, manifest: &str, what: &str, expected: &'static str) {
         let name = format!("row-{}", self.rows.len());
         self.named(&name, &manifest.replace("NAME", &name), what, expected);
@@ -27,7 +27,7 @@ impl Batch {
         self.rows.push((name.to_owned(), what.to_owned(), expected));
     }
 
-    /// Which rows the API server does not treat as expected.
+    /// Describes each row whose result differs from the expected one.
     fn faults(&self, fleet: &Fleet, verb: &str) -> Vec<String> {
         let input = self.manifests.join("\n---\n");
         let args = format!("{verb} --dry-run=server -f -");
@@ -110,7 +110,7 @@ fn creates(kind: &str, version: &str) -> Batch {
     batch
 }
 
-/// What the changes begin with, and they themselves.
+/// The original objects, and their changed versions.
 fn changes(kind: &str, version: &str) -> (Batch, Batch) {
     let (mut before, mut after) = (Batch::default(), Batch::default());
     // On a ResourcePlacement the field has no effect.

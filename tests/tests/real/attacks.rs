@@ -1,6 +1,6 @@
-//! What a tenant of the hub may try, and what comes of it: the table of docs/deploy.md on a real API server.
+//! Attacks by a tenant of the hub, on a real API server. They check the documented security guarantees.
 //!
-//! The tenant has every right of RBAC on every kind that matters, so that it is the guard rails that refuse.
+//! RBAC gives the tenant all rights on the relevant kinds, so only the guard rails can reject a request.
 
 mod guard_rails;
 mod planted;
@@ -101,7 +101,7 @@ fn guard_rails_come_into_force(fleet: &Fleet) {
     apply_folder(fleet, "deploy");
 }
 
-/// Each policy, and a request that it refuses. It takes the API server a moment to take note of a policy.
+/// For each policy, a request that it rejects. The API server needs a moment to load a policy.
 const POLICIES: [&str; 7] = [
     "create secret generic probe -n fleet-system --as=tenant",
     "create ns fleet-probe --as=tenant",
@@ -128,8 +128,8 @@ fn cluster_says(fleet: &Fleet, name: &str, words: &str) -> bool {
         .contains(words)
 }
 
-/// A Secret in the tenant's namespace with the name and label that the hub's own have. It leads to a server
-/// of the tenant's, which nobody may call.
+/// The tenant's Secret has the same name and label as the hub's credentials. It points to the tenant's server, which
+/// the hub must not contact.
 fn planted_credentials_are_not_read(fleet: &Fleet) {
     let trap = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     trap.set_nonblocking(true).unwrap();
@@ -233,7 +233,7 @@ fn reserved_namespaces_are_not_placed(fleet: &Fleet) {
     }
 }
 
-/// The namespace holds the Secret that was planted, and a plain one, which goes where the namespace goes.
+/// The namespace contains the planted Secret and a plain one. Only the plain one is placed.
 fn credentials_are_not_placed(fleet: &Fleet) {
     fleet.kubectl(
         "hub",

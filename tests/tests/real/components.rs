@@ -1,11 +1,11 @@
-//! `crates/component` on a real control plane: controllers in this process, of kinds that the suite defines, and
-//! what a user sees of them through the API.
+//! `crates/component` on a real control plane. The controllers run in this process and manage kinds that the suite
+//! defines. The tests observe them through the API.
 #![allow(
     clippy::disallowed_methods,
     reason = "deadlines need a clock, and controllers run as plain tasks"
 )]
 
-/// Lists async functions of a [`Bed`] as cases.
+/// Lists async functions that take a [`Bed`] as cases.
 macro_rules! cases {
     ($($name:ident),* $(,)?) => {
         vec![$($crate::components::case(stringify!($name), $name)),*]
@@ -78,7 +78,7 @@ pub(crate) fn tests() -> Vec<Group> {
         vec![example],
     ];
     let scenarios = Scenarios::new(module_path!(), Fixture::up)
-        // These watch states before a timeout, so they have the cluster to themselves.
+        // These observe states that last only until a timeout, so no other cases run beside them.
         .together(rows::all())
         .together(others.into_iter().flatten())
         .then("an_api_without_a_server", &[], |fixture| {

@@ -1,18 +1,18 @@
-//! The hub dies at every write that a placement's life takes, and at random instants of a rollout.
+//! The hub crashes at every write of a placement's lifecycle, and at random moments of a rollout.
 
 use windlass_tests::deaths::{ALONE, Deaths, Mortal, alone};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// How often the hub is killed in the midst of a rollout.
+/// How often the hub is killed during a rollout.
 const KILLS: usize = 30;
-/// So many writes lie between two deaths in a life; there are as many lives, each one write later.
+/// The number of writes between two crashes. The lifecycle is repeated with different offsets for the first crash.
 pub(crate) const STRIDE: usize = 8;
-/// A placement's life takes more writes than these.
+/// A lower bound on the number of writes in a placement's lifecycle.
 const WRITES: usize = 40;
 
-/// A namespace that is there before, with an object that is taken over and others that are created. (That a
-/// created namespace goes is another suite's matter: it takes seconds.)
+/// An existing namespace, with one object that is adopted and others that are created. Another suite tests the deletion
+/// of a created namespace, which takes seconds.
 fn content(value: &str) -> String {
     format!(
         "
@@ -68,7 +68,7 @@ fn runs(fleet: &Fleet, value: &str, members: &[&str]) -> bool {
             })
 }
 
-/// Whether nothing that was created is on a cluster, and what was taken over is released.
+/// Whether the created objects are gone from a cluster, and the adopted one is released.
 fn is_left_alone(fleet: &Fleet, member: &str) -> bool {
     let adopted = "{.metadata.ownerReferences}{.metadata.labels}";
     let created = [
@@ -90,7 +90,7 @@ fn labelled_latest(fleet: &Fleet) -> usize {
     names.split_whitespace().count()
 }
 
-/// One life of a placement, with deaths or lost answers in it: so many.
+/// Runs one lifecycle of a placement, and returns the number of crashes or lost responses.
 fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     fleet.apply("hub", &content("1"));
     let mut hub = Mortal::start(fleet, deaths);
@@ -136,15 +136,15 @@ pub(crate) fn tests() -> Vec<Group> {
     ]
 }
 
-/// Lives of a hub that gets further than one write, and so has work in progress when it dies.
+/// Crash schedules that let the hub make several writes, so that it has work in progress when it crashes.
 fn strides() -> Vec<Deaths> {
     let life = |(mode, first)| Deaths {
         mode,
         first,
         next: STRIDE,
     };
-    // Dying before a write differs from dying after the previous one only for concurrent writes. So one life is
-    // enough for that, and one for lost answers.
+    // A crash before a write differs from a crash after the previous one only for concurrent writes. So one lifecycle
+    // is enough for `before`, and one for `lost`.
     if !is_full() {
         let after = (1..=STRIDE).step_by(2).map(|first| ("after", first));
         return after
@@ -175,7 +175,7 @@ pub(crate) fn full_strides() -> impl Iterator<Item = Deaths> {
     })
 }
 
-/// The name of the test for one life.
+/// The name of the test for a crash schedule.
 pub(crate) fn name_of(Deaths { mode, first, next }: Deaths) -> String {
     match mode {
         "lost" => format!("losing_the_answer_to_write_{first}_then_every_{next}"),
@@ -199,7 +199,7 @@ fn set_up() -> Fixture {
         fleet.apply(member, BEFORE);
         foreign.push(fleet.get(member, "cm foreign -n kept", "{.metadata.resourceVersion}"));
     }
-    // A first look at the cluster writes marks and statuses that have nothing to do with placements.
+    // The first contact with a cluster causes writes that are unrelated to placements. Let them happen now.
     let hub = alone(&fleet, None);
     eventually("the members have joined", || {
         let healthy = "{.items[*].status.conditions[?(@.type==\"Healthy\")].status}";
@@ -230,7 +230,7 @@ fn foreign_objects_are_untouched(Fixture { fleet, foreign }: &mut Fixture) {
     }
 }
 
-/// Changes roll through while the hub is killed at instants that look random, and are the same each time.
+/// The hub is killed at pseudo-random moments while changes roll out. The delays are the same in each run.
 fn dying_at_any_instant() {
     let fleet = Fleet::up("instants", 2);
     let members = MEMBERS;
@@ -247,7 +247,7 @@ fn dying_at_any_instant() {
     fleet.apply("hub", &placement(&members));
     let mut instant = 7_u64;
     for kill in 1..=KILLS {
-        // Each third one dies while it starts.
+        // Every third process is killed during its start.
         let hub = match kill % 3 {
             0 => fleet.spawn_hub(&ALONE),
             _ => alone(&fleet, None),
@@ -275,7 +275,7 @@ fn dying_at_any_instant() {
             "what is not selected is not touched"
         );
     }
-    // And in the midst of the end.
+    // Also kill the hub during the deletion.
     fleet.kubectl("hub", "delete crp web --wait=false");
     drop(hub);
     let hub = alone(&fleet, None);
@@ -292,7 +292,7 @@ fn dying_at_any_instant() {
     drop(hub);
 }
 
-/// What is on the members before: a namespace with an object that is taken over, and one that is not.
+/// The existing objects on the members: a namespace with one object that is adopted, and one that is not selected.
 const BEFORE: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: kept}}
 ---

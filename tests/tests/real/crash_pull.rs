@@ -1,5 +1,5 @@
-//! The hub dies after every write of a placement's life on a cluster with an agent, until the cluster's mode of
-//! delivery has changed to push; then it goes back, and the placement ends, without a death.
+//! The hub crashes after every write of a placement's lifecycle on a cluster with an agent. This includes a migration
+//! to push mode and back, the placement's deletion and the cluster's removal.
 
 use windlass_tests::agents::Agents;
 use windlass_tests::deaths::{Deaths, Mortal};
@@ -7,7 +7,7 @@ use windlass_tests::{Fleet, Group, condition, scenarios};
 
 use crate::crash::{STRIDE, full_strides, name_of};
 
-/// Such a life takes more writes than these.
+/// A lower bound on the number of writes in the lifecycle.
 const WRITES: usize = 20;
 
 const CLUSTER: &str = "
@@ -27,7 +27,7 @@ spec:
   strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: '100%'}}
 ";
 
-/// An agent has two Works and so two AppliedWorks for it, the hub one.
+/// For this content, an agent has two Works and two AppliedWorks. In push mode, there is one AppliedWork.
 fn content(value: &str) -> String {
     format!(
         "
@@ -61,7 +61,7 @@ fn runs(fleet: &Fleet, value: &str) -> bool {
             .is_some_and(|(all, each)| all == each)
 }
 
-/// UIDs of what is placed.
+/// The UIDs of the placed objects.
 fn placed(fleet: &Fleet) -> Vec<String> {
     ["ns web", "cm plain -n web", "cm enveloped -n web"]
         .iter()
@@ -69,7 +69,7 @@ fn placed(fleet: &Fleet) -> Vec<String> {
         .collect()
 }
 
-/// The AppliedWorks on the cluster, and which of them own what came in the envelope.
+/// The AppliedWorks on the cluster, and the owners of the enveloped object.
 fn ownership(fleet: &Fleet) -> (Vec<String>, Vec<String>) {
     let owners = "{.metadata.ownerReferences[*].name}";
     let list = |text: String| -> Vec<String> {
@@ -83,7 +83,7 @@ fn ownership(fleet: &Fleet) -> (Vec<String>, Vec<String>) {
     )
 }
 
-/// Runs `windlass migrate` while the hub dies.
+/// Runs `windlass migrate` while the hub keeps crashing.
 fn migrate(fleet: &Fleet, hub: &mut Mortal<'_>, to: &[&str]) {
     let kubeconfig = fleet.kubeconfig("hub");
     let kubeconfig = kubeconfig.to_string_lossy();
@@ -96,7 +96,7 @@ fn migrate(fleet: &Fleet, hub: &mut Mortal<'_>, to: &[&str]) {
     });
 }
 
-/// One life; how often the hub died in it.
+/// Runs one lifecycle, and returns the number of crashes.
 fn live(Fixture { agents, fleet }: &Fixture, deaths: Deaths) -> usize {
     let removed = agents.removed();
     fleet.apply("hub", &content("1"));
@@ -104,7 +104,7 @@ fn live(Fixture { agents, fleet }: &Fixture, deaths: Deaths) -> usize {
     fleet.apply("hub", CLUSTER);
     fleet.apply("hub", PLACEMENT);
     hub.survive("the agent has placed it", || {
-        // No hub lives long enough to see two heartbeats of a usual agent, and one tells nothing.
+        // The hub needs to see two heartbeats, and no process lives long enough for the usual period.
         agents.beat("member-1");
         runs(fleet, "1")
     });
@@ -121,7 +121,7 @@ fn live(Fixture { agents, fleet }: &Fixture, deaths: Deaths) -> usize {
     );
     let own = "ns fleet-member-member-1";
     assert_eq!(fleet.get("hub", own, "{.kind}"), "", "{deaths:?}");
-    // The member's own garbage collector lets the emptied AppliedWork go.
+    // The member's garbage collector removes the empty AppliedWork.
     let one = (vec!["web-work".to_owned()], vec!["web-work".to_owned()]);
     hub.survive("everything is under one AppliedWork", || {
         ownership(fleet) == one
@@ -183,7 +183,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 struct Fixture {
-    /// They come first, so that they end before their fleet.
+    /// The agents come first, so that they are dropped before their fleet.
     agents: Agents,
     fleet: Fleet,
 }
@@ -192,7 +192,7 @@ fn set_up() -> Fixture {
     let fleet = Fleet::up("crash-pull", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
-    // An agent finds its own CRD on the member.
+    // An agent expects the AppliedWork CRD on its member.
     fleet.apply("member-1", &crds);
     let agents = Agents::start(&fleet);
     agents.apply_on("member-1", &fleet.kubeconfig("member-1"));

@@ -1,6 +1,6 @@
-//! The hub dies after every write of update runs: while they begin, wait, are approved, stopped and resumed,
-//! fail and go back, remove what is no longer placed, and are taken over from; and of an eviction that waits.
-//! No cluster is moved twice, none before its turn, and no approval is lost.
+//! The hub crashes after every write of update runs and of a waiting eviction. The runs start, wait, are approved,
+//! stop, resume, fail, roll back, remove deselected clusters and are superseded. No cluster may be updated twice or
+//! before its turn, and no approval may be lost.
 
 use windlass_tests::deaths::{Deaths, Mortal, alone};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -8,10 +8,10 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 use crate::crash::{STRIDE, full_strides, name_of};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// Such a life takes more writes than these.
+/// A lower bound on the number of writes in the lifecycle.
 const WRITES: usize = 50;
 
-/// What is there before the hub begins to die.
+/// The objects that exist before the crashes begin.
 const SETTING: &str = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterStagedUpdateStrategy
@@ -82,7 +82,7 @@ fn versions(fleet: &Fleet) -> String {
         .join(" ")
 }
 
-/// How often the bindings' specs were changed since they were made, by cluster.
+/// The generation of each cluster's binding.
 fn changes(fleet: &Fleet) -> Vec<(String, i64)> {
     let path = "{range .items[*]}{.spec.targetCluster} {.metadata.generation}{\"\\n\"}{end}";
     let text = fleet.get("hub", "crb", path);
@@ -101,7 +101,7 @@ fn changed(times: [i64; 2]) -> Vec<(String, i64)> {
     MEMBERS.map(str::to_owned).into_iter().zip(times).collect()
 }
 
-/// Clusters that a run has begun with, there or back, and that have neither got there nor failed.
+/// The number of clusters whose update or rollback has started but not finished.
 fn under_way(fleet: &Fleet, run: &str) -> usize {
     let count = |list: &str, type_: &str| {
         let path =
@@ -126,10 +126,10 @@ fn set_state(fleet: &Fleet, run: &str, state: &str) {
     fleet.kubectl("hub", &format!("patch csur {run} --type merge -p {patch}"));
 }
 
-/// One life; how often the hub died in it.
+/// Runs one lifecycle, and returns the number of crashes.
 fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     fleet.apply("hub", &content("1"));
-    // Of the life before.
+    // The previous lifecycle may have left this behind.
     fleet.kubectl("hub", "delete cm more -n kept --ignore-not-found");
     let mut hub = Mortal::start(fleet, deaths);
     fleet.apply("hub", &placement("stage"));
@@ -153,7 +153,7 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     died
 }
 
-/// A run through a gate, which is stopped at it.
+/// A run that is stopped and resumed at an approval.
 fn goes_on(fleet: &Fleet, hub: &mut Mortal<'_>) {
     fleet.apply("hub", &run("first", "gated", "state: Run"));
     hub.survive("the canary has it, and approval is asked for", || {
@@ -174,7 +174,7 @@ fn goes_on(fleet: &Fleet, hub: &mut Mortal<'_>) {
         told(fleet, "first", "Succeeded") == "True/UpdateRunSucceeded"
     });
     assert_eq!(versions(fleet), "1 1");
-    // Made, then moved.
+    // Each binding was created, and updated once.
     assert_eq!(changes(fleet), changed([2, 2]));
 }
 
@@ -192,7 +192,7 @@ fn goes_back(fleet: &Fleet, hub: &mut Mortal<'_>) {
             && told(fleet, "second", "Succeeded") == "False/UpdateRunFailed"
     });
     assert_eq!(versions(fleet), "1 1");
-    // There and back.
+    // Each binding was updated, and rolled back.
     assert_eq!(changes(fleet), changed([4, 4]));
     fleet.kubectl(MEMBERS[1], "delete cm more -n kept");
 }
@@ -224,7 +224,7 @@ fn evicts(fleet: &Fleet, hub: &mut Mortal<'_>) {
     });
 }
 
-/// A run that removes, and takes over from one that waits.
+/// A run that removes a cluster, and supersedes a waiting run.
 fn removes(fleet: &Fleet, hub: &mut Mortal<'_>) {
     fleet.apply("hub", &content("3"));
     fleet.apply("hub", &run("third", "gated", "state: Run"));
@@ -285,7 +285,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-/// The hub doesn't know what it has written.
+/// The hub doesn't learn whether these writes have succeeded.
 fn losing_every_other_answer(fleet: &Fleet) {
     let deaths = Deaths {
         mode: "lost",

@@ -1,4 +1,4 @@
-//! The manifests of deploy/ on a real API server, and a hub that has no other rights than they give.
+//! The manifests of `deploy/` on a real API server, and a hub with only the rights that they grant.
 
 mod examples;
 mod manifests;
@@ -72,7 +72,7 @@ fn namespace(name: &str) -> String {
     format!("{{group: '', version: v1, kind: Namespace, name: {name}}}")
 }
 
-/// Starts the hub as its Deployment would: its account's token, its arguments.
+/// Starts the hub with the token and the arguments of its Deployment.
 fn start_hub_as_deployed(fleet: &mut Fleet) {
     let kubeconfig = fleet.account("windlass");
     let args = fleet.kubectl(
@@ -82,7 +82,7 @@ fn start_hub_as_deployed(fleet: &mut Fleet) {
     let args: Vec<String> = serde_json::from_str(&args).unwrap();
     // The image has Helm in its search path.
     let helm = format!("--helm-binary={}", Helm::binary().display());
-    // The harness says hub, and where to listen, itself.
+    // The harness sets the subcommand and the metrics address itself.
     let args: Vec<&str> = args
         .iter()
         .map(String::as_str)
@@ -167,7 +167,7 @@ fn applying_again_changes_nothing(fleet: &Fleet) {
     assert_eq!(versions(), before);
 }
 
-/// By pod security (the namespace is restricted) and by the guard rails, made by whom Kubernetes has make them.
+/// Pod Security (the namespace is `restricted`) and the guard rails admit a Pod from the ReplicaSet controller.
 fn its_pods_are_admitted(fleet: &Fleet) {
     let deployment = fleet.kubectl("hub", "get deploy windlass-hub -n fleet-system -o json");
     let mut pod = serde_json::from_str::<Value>(&deployment).unwrap()["spec"]["template"].take();
@@ -220,7 +220,7 @@ fn the_account_may_what_it_needs(fleet: &Fleet) {
             "update clusterstagedupdatestrategies.placement.kubernetes-fleet.io",
             "no",
         ),
-        // Those of Addons.
+        // These rights are for Addons.
         (
             "create clusterresourceplacements.placement.kubernetes-fleet.io",
             "yes",
@@ -250,13 +250,13 @@ fn the_account_may_what_it_needs(fleet: &Fleet) {
             "no",
         ),
         ("create secrets -n kube-system", "no"),
-        // Those of members; RBAC can't say so, a guard rail does.
+        // This is for member namespaces. RBAC can't express that, so a guard rail does.
         ("delete namespaces", "yes"),
     ];
     for (what, expected) in rows {
         let args = format!("auth can-i {what} --as={ACCOUNT}");
         let said = fleet.try_kubectl("hub", &args, None);
-        // It ends with an error where the answer is no.
+        // `kubectl auth can-i` fails if the answer is no.
         let said = said.unwrap_or_else(|no| no);
         assert!(
             said.lines().any(|line| line.trim() == expected),
@@ -265,7 +265,7 @@ fn the_account_may_what_it_needs(fleet: &Fleet) {
     }
 }
 
-/// What RBAC lets the account do is confined by a guard rail.
+/// A guard rail narrows the account's RBAC rights.
 fn the_account_touches_members_namespaces_only(fleet: &Fleet) {
     fleet.kubectl("hub", "create ns fleet-member-try");
     fleet.kubectl("hub", "create ns bystander");
@@ -296,7 +296,7 @@ fn the_hub_starts_as_deployed(fleet: &mut Fleet) {
     start_hub_as_deployed(fleet);
 }
 
-/// With no more than the account has, the hub gives a member's agent what that needs, and takes it back.
+/// The account's rights are enough to grant an agent its rights, and to revoke them.
 fn an_agent_gets_its_rights(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     fleet.apply(
@@ -370,7 +370,7 @@ fn an_app_lives(fleet: &Fleet) {
     );
 }
 
-/// The file is the one that docs/deploy.md shows.
+/// Uses the example file from the docs.
 fn a_member_with_narrow_rights_says_what_is_forbidden(fleet: &Fleet) {
     let (hub, member) = (fleet.kubeconfig("hub"), fleet.kubeconfig("member-2"));
     let rights = root().join("docs/examples/member-rights.yaml");
@@ -439,7 +439,7 @@ fn a_member_with_narrow_rights_says_what_is_forbidden(fleet: &Fleet) {
     assert_eq!(fleet.get("member-2", "ns shop", "{.metadata.name}"), "");
 }
 
-/// A token past half its life: with full rights and with narrow ones on the member.
+/// The hub renews a token after half its lifetime, with full or narrow rights on the member.
 fn tokens_are_renewed(fleet: &Fleet) {
     for member in ["member-1", "member-2"] {
         let secret = format!("secret windlass-cluster-{member} -n fleet-system");
@@ -488,7 +488,7 @@ fn the_members_leave(fleet: &Fleet) {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
-/// As docs/deploy.md has it: the guard rails are not in an administrator's way.
+/// Follows the documented removal. The guard rails don't block an administrator.
 fn all_of_it_can_be_removed(fleet: &mut Fleet) {
     fleet.kill_hub();
     let folder = root().join("deploy");
@@ -506,7 +506,7 @@ fn all_of_it_can_be_removed(fleet: &mut Fleet) {
     }
 }
 
-/// A folder with a kustomization as docs/deploy.md shows it, beside the repository's own.
+/// A temporary kustomization inside the repository, like those in the docs.
 struct Overlay(PathBuf);
 
 impl Overlay {

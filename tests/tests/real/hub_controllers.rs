@@ -1,4 +1,4 @@
-//! A hub whose cluster runs all of Kubernetes' controllers, as real ones do: what these make stays there.
+//! The hub cluster runs all standard controllers, as in production. The objects that they create are not placed.
 
 use std::time::Duration;
 
@@ -92,7 +92,7 @@ fn what_the_hubs_controllers_make_stays_there(fleet: &Fleet) {
     eventually("the app is applied", || {
         condition(fleet, "own", "Applied", "status") == "True"
     });
-    // Nothing more is under way.
+    // Wait until the hub is idle.
     drop(fleet.settled(|_| true));
 
     let placed = |kind: &str| {
@@ -121,7 +121,7 @@ fn what_the_hubs_controllers_make_stays_there(fleet: &Fleet) {
     });
 }
 
-/// Every character that an API server stores, in an order that differs from run to run in nothing.
+/// Uses control characters and other unusual code points, in a pseudo-random order that is the same in each run.
 fn text_arrives_unchanged(fleet: &Fleet) {
     let codes = (0..0x300)
         .chain(0x2000..0x2100)
@@ -155,7 +155,7 @@ fn text_arrives_unchanged(fleet: &Fleet) {
     eventually("all of it is on the member", || data(MEMBER) == data("hub"));
 }
 
-/// The claim has data of the member's own.
+/// The PVC holds the member's own data.
 fn a_namespace_stays_with_the_members_own_claim(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp own --timeout=60s");
     let path = "{.metadata.name}{.metadata.deletionTimestamp}";

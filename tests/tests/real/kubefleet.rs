@@ -1,4 +1,4 @@
-//! Windlass takes over what a KubeFleet hub has stored, and hands it back: nothing is rolled out either way.
+//! Windlass takes over the objects that a KubeFleet hub has stored, and hands them back. Neither causes a rollout.
 
 mod rules;
 pub(crate) mod stored;
@@ -10,7 +10,7 @@ use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 use self::rules::{is_latest_of, is_policy_of, latest};
 use self::stored::{Objects, changes, load, now_stored};
 
-/// So many writes a first start may take: one for each Work and each status, and the agents' rights.
+/// The limit on the writes of the first start: one for each Work and each status, plus the agents' rights.
 const MOST_WRITES: u64 = 90;
 /// One of the stored ResourceEnvelopes contains a ResourceQuota.
 const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
@@ -28,13 +28,12 @@ pub(crate) fn tests() -> Vec<Group> {
     ]
 }
 
-/// Whoever has installed the CRDs, and however: those of another manager are replaced, and a second time changes
-/// nothing.
+/// The CRDs replace those of another field manager, and applying them again changes nothing.
 fn crds_are_replaced(fleet: &Fleet) {
     let crds = root().join("crds");
     let apply = |how: &str| fleet.kubectl("hub", &format!("apply {how} -k {}", crds.display()));
     let installed = fleet.windlass(&["crds"]).unwrap();
-    // As another version has them: each with a short name that is gone since.
+    // Simulate another version, whose CRDs have an extra short name.
     let other = installed.replace("    shortNames:\n", "    shortNames:\n    - other\n");
     assert_ne!(other, installed);
     let helm = "apply --server-side --field-manager=helm -f -";
@@ -50,7 +49,7 @@ fn crds_are_replaced(fleet: &Fleet) {
     apply("--server-side");
 }
 
-/// Writes of the hub so far, as `verb resource`.
+/// Sums the write counters by `verb resource`.
 fn counts(lines: &[String]) -> BTreeMap<String, u64> {
     let label = |line: &str, key: &str| -> String {
         let value = line.split_once(&format!("{key}=\""));
@@ -87,8 +86,9 @@ fn nothing_is_rolled_out(fleet: &mut Fleet) {
     assert_eq!(unexpected, [""; 0]);
 }
 
-/// Whether there is a reason for a change: statuses say how Windlass sees it; a Work gets the marks by which its
-/// content and its placement are known; a snapshot under strategy External the one that says that it was rolled out; bindings with overrides get the note of what these may do; agents get the rights that they need here, also to pass the guard rails.
+/// Whether a change has a known reason. Windlass rewrites statuses. It annotates Works with their content and
+/// placement, snapshots of the strategy External as rolled out, and bindings with what their overrides may do. Agents
+/// get the rights that they need, including the bypass of the guard rails.
 fn is_expected(change: &str) -> bool {
     let (name, paths) = change.split_once(": ").unwrap();
     let kind = name.split(' ').next().unwrap();
@@ -149,8 +149,8 @@ fn what_was_written_since_counts_for_kubefleet(fleet: &Fleet) {
     assert!(is_policy_of(fleet, "tools", &policy));
 }
 
-/// A backup is restored into a new hub: the placement has a new UID, so the garbage collector takes its snapshots, and
-/// bindings name what is gone.
+/// Simulates a restore into a new hub. The placement has a new UID, so the garbage collector deletes its snapshots, and
+/// the bindings name snapshots that are gone.
 fn no_snapshot_takes_a_name_that_is_in_use(fleet: &mut Fleet) {
     fleet.kill_hub();
     let of = "-l kubernetes-fleet.io/parent-CRP=bank";

@@ -249,7 +249,7 @@ fn a_new_certificate_authority_is_used_without_a_restart(Fixture { fleet, .. }: 
     );
     *cluster = serde_json::json!({"server": cluster["server"], "certificate-authority": file});
     std::fs::write(&path, config.to_string()).unwrap();
-    // The server's own certificate has not signed itself.
+    // The server's certificate is not self-signed, so it doesn't work as a CA.
     std::fs::copy(&tls.certificate, &file).unwrap();
     let standby = fleet.spawn_hub_with(&path, &[], &[]);
     eventually("the server is not trusted", || {

@@ -48,7 +48,7 @@ fn roll_out(cluster: &Cluster, word: &str) {
     );
 }
 
-/// It changes if the app on a member is changed or recreated.
+/// A value that changes if the app on a member is changed or recreated.
 fn app(cluster: &Cluster) -> String {
     cluster.run("kubectl --kubeconfig member-1.kubeconfig get deploy,cm -n web -o jsonpath='{.items[*].metadata.resourceVersion}'")
 }

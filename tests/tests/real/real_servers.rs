@@ -1,4 +1,4 @@
-//! What simulated servers can't carry: conversion webhooks, quotas, and drains that take a while.
+//! Features that simulated servers lack: conversion webhooks, quotas, and drains that take time.
 
 #[path = "../simulated/lifecycle/app.rs"]
 mod app;
@@ -58,8 +58,7 @@ spec:
     });
 }
 
-/// A kind whose conversion webhook is down stops the placement that has an object of it, says so, and
-/// stops no other one.
+/// If a kind's conversion webhook is down, only the placement with an object of that kind stops, and it reports why.
 fn a_kind_that_cannot_be_converted_stops_who_selects_it(fleet: &Fleet) {
     let broken = |webhook: &str| {
         format!(

@@ -1,5 +1,5 @@
-//! API servers that are restored from backups while hubs watch them, one that is away for a while, and objects
-//! that only a later version can read: everything else goes on, and nothing that runs is touched.
+//! API servers that are restored while hubs watch them, an outage, and objects that only a later version can read. In
+//! each case, the rest keeps working, and the running objects are not touched.
 #![allow(
     clippy::disallowed_methods,
     reason = "the suite prints how long a recovery takes"
@@ -19,7 +19,7 @@ const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const SOON: Duration = Duration::from_secs(15);
 /// With the default retry period, this many failed attempts to renew a lease take longer than the lease lasts.
 const FAILED_RENEWALS: usize = 8;
-/// A lease that is over sooner than the default one.
+/// A lease that expires sooner than the default one.
 const SHORT: [&str; 6] = [
     "--leader-lease-duration",
     "4",
@@ -29,7 +29,7 @@ const SHORT: [&str; 6] = [
     "1",
 ];
 
-/// A proxy that nobody is to use, for every server has a loopback address.
+/// A proxy that must not be used, because every server has a loopback address.
 const ENVIRONMENT: [(&str, &str); 2] = [
     ("HTTPS_PROXY", "http://robot:hunter2@127.0.0.1:1"),
     ("NO_PROXY", "10.0.0.0/8,"),
@@ -75,7 +75,7 @@ fn is_placed(fleet: &Fleet, name: &str, setting: &str) -> bool {
         && fleet.get("hub", &format!("crp {name}"), available) == "True"
 }
 
-/// UIDs and generations of what runs: a change of either would mean that somebody touched it.
+/// The UIDs and generations of the app's objects on the members. They reveal any recreation or change.
 fn running(fleet: &Fleet, name: &str) -> Vec<String> {
     let path = "{.metadata.uid} {.metadata.generation}";
     let of = |member: &&str| {
@@ -101,7 +101,7 @@ struct Fixture {
     /// It comes first, so that it ends before its fleet.
     leader: Option<HubProcess>,
     fleet: Fleet,
-    /// What ran of the app `web` at the start.
+    /// The result of [`running`] for the app `web` after the set-up.
     before: Vec<String>,
 }
 
@@ -273,14 +273,14 @@ fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
     let Fixture { fleet, leader, .. } = fixture;
     let standby = started(fleet);
     fleet.control("backup", "hub");
-    // Far more versions than the start of a control plane takes.
+    // Advance the resourceVersion much further than the start of a control plane does.
     let settings: String = (0..300)
         .map(|n| {
             format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: lost-{n}}}}}\n---\n")
         })
         .collect();
     fleet.apply("hub", &settings);
-    // The members have a version of which the backup knows nothing.
+    // The members get a version that is not in the backup.
     fleet.apply("hub", &app("web", "later"));
     eventually("it is everywhere", || is_placed(fleet, "web", "later"));
     let before = running(fleet, "web");
@@ -303,7 +303,7 @@ fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
     assert_eq!(running(fleet, "web"), before);
     eventually("the hub has it, too", || is_placed(fleet, "web", "later"));
 
-    // The fields that were brought back are owned by who brought them.
+    // `windlass recover` now manages the fields that it has written.
     let force = "apply --server-side --force-conflicts -f -";
     fleet
         .try_kubectl("hub", force, Some(&app("web", "4")))
@@ -327,7 +327,7 @@ fn a_placement_of_a_later_version_is_left_alone(fixture: &mut Fixture) {
     fleet.apply("hub", &later.collect::<Vec<_>>().join("\n"));
     let hub = started(fleet);
     eventually("it leads", || hub.leads());
-    // One that was never placed, and one that is.
+    // The first placement is new, and the second one is already running.
     let of_later = [
         ("never", "policy: {placementType: PickBest}"),
         ("late", "strategy: {applyStrategy: {whenToTakeOver: Later}}"),
@@ -371,10 +371,10 @@ spec:
     }
 }
 
-/// The way to an API server, through a proxy that may be out of order.
+/// A proxy in front of an API server, which can simulate an outage.
 struct Way {
     port: u16,
-    /// None while it is out of order.
+    /// The open connections. `None` during an outage.
     open: Arc<Mutex<Option<Vec<TcpStream>>>>,
 }
 
@@ -387,7 +387,7 @@ impl Way {
         std::thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let connections = Arc::clone(&connections);
-                // One that breaks off is the client's business.
+                // The client handles a broken connection.
                 std::thread::spawn(move || drop(tunnel(client, &connections)));
             }
         });

@@ -1,5 +1,5 @@
-//! Runtimes on a real control plane, whose pods kwok pretends to run: the operator has the rights of deploy/operator
-//! and no others, so that a missing one shows.
+//! Runtimes on a real control plane, where kwok simulates the Pods. The operator has only the rights of
+//! `deploy/operator`, so the tests notice a missing one.
 
 mod bed;
 mod care;

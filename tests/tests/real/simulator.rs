@@ -170,7 +170,7 @@ impl Server {
     }
 }
 
-/// Lines that each have a meaning of their own, so that their order doesn't matter.
+/// Self-contained lines, whose order doesn't matter.
 type Facts = BTreeSet<String>;
 
 /// The lines of `builtin.txt`. The line of a field starts with the name of its type.

@@ -1,5 +1,5 @@
-//! One cluster, two hubs: a planned move, a hub that comes back, and two copies of one hub. Whatever hubs do to each
-//! other, no app is deleted, made anew or changed: every case compares UIDs and generations.
+//! One cluster and two hubs: a planned move, an old hub that returns, and two copies of one hub. No app may be deleted,
+//! recreated or changed, so every scenario compares UIDs and generations.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -15,7 +15,7 @@ use windlass_cluster::clock;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const APPS: [&str; 6] = ["a1", "a2", "a3", "a4", "a5", "a6"];
-/// Has each API server grant tokens for a day at most.
+/// Limits the lifetime of tokens to one day.
 const SHORT_TOKENS: (&str, &str) = (
     "WINDLASS_FLAGS_KUBE_APISERVER",
     "--service-account-max-token-expiration=24h",
@@ -54,12 +54,12 @@ fn apps(version: &str) -> String {
     APPS.iter().map(|name| app(name, version)).collect()
 }
 
-/// UID and generation of every placed object, and what their ConfigMaps say.
+/// The UID of every placed object, the generations of the Deployments, and the values of the ConfigMaps.
 fn state(members: &Fleet, member: &str) -> String {
     state_by(members, member, "{.metadata.uid} {.metadata.generation}")
 }
 
-/// As [`state`], with what is to be said of Deployments.
+/// Like [`state`], with another JSONPath for the Deployments.
 fn state_by(members: &Fleet, member: &str, deployment: &str) -> String {
     let mut state = String::new();
     for name in APPS {
@@ -79,7 +79,7 @@ fn state_by(members: &Fleet, member: &str, deployment: &str) -> String {
     state
 }
 
-/// An app that one hub alone has.
+/// An app that only one hub has.
 const MORE: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: more}}
 ---
@@ -169,7 +169,7 @@ fn set_up() -> Hubs {
     Hubs { old, new }
 }
 
-/// A token lasts a month and more, also where the cluster grants short ones only.
+/// A token lasts at least a month, even if the cluster issues only short-lived ones.
 fn tokens_last(Hubs { old, new }: &Hubs) {
     join(new, new, "short", "member-1", &[]).unwrap();
     let expires = |hub: &Fleet, name: &str| {
@@ -210,7 +210,7 @@ fn a_cluster_moves_to_another_hub(Hubs { old, new }: &Hubs) {
     }
     assert_eq!(new.get("hub", "cluster member-1", "{.metadata.name}"), "");
     join(new, old, "member-1", "member-1", &["--take-over"]).unwrap();
-    // Both want something there at the same time: the old one a new version, the new one what there is.
+    // The hubs compete for the cluster: the old one has a new version, and the new one has the running version.
     old.apply("hub", &apps("old"));
     eventually("the old hub says who has it", || {
         is_lost(old, "member-1")
@@ -235,7 +235,7 @@ fn a_cluster_moves_to_another_hub(Hubs { old, new }: &Hubs) {
     let said = old.leave("member-1", &[]).unwrap();
     assert!(said.contains("another hub manages it"), "{said}");
     assert_eq!(state(old, "member-1"), before);
-    // The new hub's rights are there, and it works.
+    // The new hub still has its rights on the cluster.
     new.apply("hub", &apps("2"));
     eventually("the new hub delivers", || has_all(old, "member-1", "2"));
 }
@@ -278,13 +278,13 @@ fn an_old_hub_comes_back(Hubs { old, new }: &mut Hubs) {
     );
 }
 
-/// From now on the old hub is a copy of the new one, as after a restore of its etcd.
+/// From here on, the old hub is a copy of the new one, as after a restore of its etcd.
 fn two_copies_of_one_hub_stop(Hubs { old, new }: &mut Hubs) {
     let uid = new.get("hub", "ns kube-system", "{.metadata.uid}");
     let before = state(old, "member-2");
     old.kill_hub();
     let kubeconfig = old.hub_kubeconfig();
-    // Who has nothing to write there disturbs nobody.
+    // The conflict shows only if the copy has something to write to the cluster.
     old.apply("hub", MORE);
     old.start_hub_in(&kubeconfig, &[], &[("WINDLASS_HUB_UID", &uid)]);
     eventually("both find out", || {
@@ -307,10 +307,10 @@ fn two_copies_of_one_hub_stop(Hubs { old, new }: &mut Hubs) {
     });
 }
 
-/// Another writer puts the owner references back until it sees that the AppliedWork is being deleted, as a hub does
-/// that knows of no claims.
+/// Another writer restores the owner references until it sees that the AppliedWork is being deleted. A hub that ignores
+/// claims would do the same.
 fn a_cluster_leaves_while_somebody_writes(Hubs { old: members, new }: &Hubs) {
-    // An annotation that goes is a new generation of a Deployment; its spec stays.
+    // Removing an annotation increments a Deployment's generation, so compare the spec instead.
     let spec = "{.metadata.uid} {.spec}";
     let before = state_by(members, "member-1", spec);
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -356,7 +356,7 @@ async fn connect(kubeconfig: &Path) -> Client {
     Client::try_from(config.unwrap()).unwrap()
 }
 
-/// Puts an app's Namespace under its AppliedWork again and again; how often.
+/// Keeps restoring the owner reference of an app's Namespace. Returns the number of writes.
 async fn take_back(client: Client, name: &'static str) -> usize {
     let works: Api<AppliedWork> = Api::all(client.clone());
     let namespaces: Api<Namespace> = Api::all(client);

@@ -1,4 +1,4 @@
-//! What an author wrote arrives, or the status says that it doesn't.
+//! Fields that an author wrote reach the members, or the status reports that they were left out.
 
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 

@@ -1,4 +1,4 @@
-//! What is wrong is said where it is wrong, harms nothing else, and is over once it is mended.
+//! Bad input is reported where it occurs and affects nothing else. The error clears once the input is fixed.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
 use crate::fleets;
 
 const GOOD: &str = "good";
-/// Refusals are tried again with a growing pause.
+/// The timeout for rejected applies, which are retried with backoff.
 const AGAIN: Duration = Duration::from_secs(120);
 
 fn placement(name: &str, selectors: &str) -> String {
@@ -49,7 +49,7 @@ fn value(fleet: &Fleet, member: &str, namespace: &str, name: &str) -> String {
     fleet.get(member, &format!("cm {name} -n {namespace}"), "{.data.a}")
 }
 
-/// A change of another placement gets through, whatever goes on.
+/// Checks that a change of another placement still reaches the members.
 fn others_go_on(fleet: &Fleet, members: &[&str], change: &str) {
     fleet.apply("hub", &config(GOOD, "c", change));
     eventually(&format!("another placement goes on: {change}"), || {
@@ -150,8 +150,7 @@ fn reserved_namespaces(fleet: &Fleet) {
     eventually("another one is placed", || is_available(fleet, "reserved"));
 }
 
-/// Within the limit of a ConfigMap, but not as JSON, in which snapshots are stored: each newline has two
-/// characters there.
+/// The data fits in a ConfigMap, but not in a snapshot. Snapshots are JSON, where each newline takes two characters.
 fn more_than_can_be_stored(fleet: &Fleet) {
     fleet.apply(
         "hub",
@@ -174,7 +173,7 @@ fn more_than_can_be_stored(fleet: &Fleet) {
         "small",
         "what runs stays"
     );
-    // The policy counts all the same.
+    // A change of the policy still takes effect.
     fleet.kubectl("hub", "label cluster member-1 tier=large");
     let policy = r#"{"spec":{"policy":{"affinity":{"clusterAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"tier":"large"}}}]}}}}}}"#;
     fleet.kubectl("hub", &format!("patch crp large --type merge -p {policy}"));
@@ -257,7 +256,7 @@ fn long_names(fleet: &Fleet) {
 fn a_member_that_hangs(fleet: &Fleet) {
     let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
     fleet.control("pause", "member-1");
-    // More than a lane holds: what waits for the silent one must not keep others from theirs.
+    // More placements than a lane holds. Deliveries to the hanging member must not block the others.
     let names: Vec<String> = (0..20).map(|n| format!("hang-{n}")).collect();
     for name in &names {
         fleet.apply("hub", &(namespace(name) + &config(name, "c", "x")));

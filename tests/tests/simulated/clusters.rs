@@ -1,4 +1,4 @@
-//! Member clusters on a real fleet: credentials that change, and clusters that leave and come back.
+//! Member clusters: credential changes, leaving and rejoining.
 
 mod address;
 mod dying;
@@ -16,7 +16,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// What is on the hub: two namespaces, one of which member-1 has already.
+/// The objects on the hub: two namespaces, one of which already exists on member-1.
 const APPS: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: app}}
 ---
@@ -29,7 +29,7 @@ const APPS: &str = r"
 {apiVersion: v1, kind: ConfigMap, metadata: {name: new, namespace: old}, data: {a: hub}}
 ";
 
-/// What is on member-1 before it joins.
+/// The objects on member-1 before it joins.
 const BEFORE: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: old}}
 ---
@@ -86,7 +86,7 @@ fn set_up() -> Fleet {
     let mut fleet = fleets::with_crds("clusters", MEMBERS.len());
     fleet.start_hub();
     fleet.apply("member-1", BEFORE);
-    // With no more rights there than it needs, for what is placed and for itself.
+    // On member-1, the hub gets only the rights that it needs.
     let rights = std::env::temp_dir().join(format!("windlass-rights-{}", std::process::id()));
     std::fs::write(&rights, RIGHTS).unwrap();
     fleet.join_with("member-1", &["--rights", &rights.to_string_lossy()]);
@@ -152,7 +152,7 @@ fn store(fleet: &Fleet, cluster: &str, kubeconfig: &Value) {
     );
 }
 
-/// Changes what is placed, and waits until a cluster has it.
+/// Changes the app, and waits until the member has the change.
 fn deliveries_go_on(fleet: &Fleet, member: &str) {
     let old = fleet.get("hub", "cm c -n app", "{.data.a}");
     let new = (old.parse::<u32>().unwrap() + 1).to_string();
@@ -168,7 +168,7 @@ fn has(fleet: &Fleet, member: &str, value: &str) -> bool {
     fleet.get(member, "cm c -n app", "{.data.a}") == value
 }
 
-/// What runs stays where it is; what is new keeps away, unless it tolerates the taint.
+/// Running placements stay. New ones avoid the cluster, unless they tolerate the taint.
 fn taints_keep_new_placements_away(fleet: &Fleet) {
     let runs = || fleet.get("member-2", "cm c -n app", "{.metadata.uid}");
     let before = runs();
@@ -311,15 +311,15 @@ fn a_kubeconfig_that_reaches_outside_is_refused(fleet: &Fleet) {
     deliveries_go_on(fleet, "member-2");
 }
 
-/// Nothing is left that is the hub's: no inventory, no mark, no right.
+/// Asserts that the hub has left no AppliedWork, label, owner reference or right on the member.
 fn nothing_of_the_hubs(fleet: &Fleet, member: &str) {
     let names = |what: &str| fleet.get(member, what, "{.items[*].metadata.name}");
-    // The cluster's garbage collector orphans what they own, of which there is nothing, a moment later.
+    // The garbage collector removes the AppliedWorks a moment later, after its orphaning step.
     eventually("the inventory is gone", || names("appliedworks").is_empty());
     assert_eq!(names("ns,cm -A -l windlass.dev/placed"), "");
     let owners = fleet.get(member, "ns,cm -A", "{.items[*].metadata.ownerReferences}");
     assert_eq!(owners, "");
-    // The garbage collector takes the last of them a moment later.
+    // The garbage collector deletes the last of these objects a moment later.
     eventually("the hub's rights are gone", || {
         [
             "clusterrole windlass-hub",
@@ -336,8 +336,8 @@ fn nothing_of_the_hubs(fleet: &Fleet, member: &str) {
     );
 }
 
-/// Somebody breaks its selectors: what runs stays. Clusters leave all the same from here on, with what they
-/// have of it.
+/// The placed objects keep running. In the scenarios that follow, clusters must be able to leave despite this
+/// placement.
 fn a_placement_can_not_decide_any_more(fleet: &Fleet) {
     let stuck = "{apiVersion: v1, kind: Namespace, metadata: {name: stuck}}";
     fleet.apply("hub", stuck);
@@ -435,7 +435,7 @@ fn a_cluster_that_left_comes_back(fleet: &Fleet) {
     deliveries_go_on(fleet, "member-1");
 }
 
-/// A finalizer of somebody else's keeps the earlier cluster; a join waits, and goes on when it has left.
+/// A third-party finalizer holds the old MemberCluster. `join` waits until it is gone.
 fn a_cluster_that_is_still_leaving_is_waited_for(fleet: &Fleet) {
     let held = "{\"metadata\":{\"finalizers\":[\"kubernetes-fleet.io/membercluster-finalizer\",\"example.com/hold\"]}}";
     let released = "{\"metadata\":{\"finalizers\":null}}";
@@ -506,7 +506,7 @@ fn an_unreachable_cluster_leaves_things_behind_and_says_so(fleet: &mut Fleet) {
             && said.contains("windlass leave member-3 --force"),
         "{said}"
     );
-    // pages.rs does not wait, with --force.
+    // pages.rs tests `--force`, which doesn't wait.
     let said = fleet.leave("member-3", &["--purge"]).unwrap();
     for words in [
         "Leaving without the cluster; left behind on it: AppliedWork app-work of placement app with Namespace app, \

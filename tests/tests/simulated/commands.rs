@@ -1,4 +1,4 @@
-//! What all commands have in common: how they name a placement, and that they claim nothing that is not so.
+//! Behaviour that all commands share: how they name a placement, and that they report nothing false.
 
 use serde_json::{Value, json};
 use windlass_tests::pages::shell;

@@ -1,5 +1,5 @@
-//! What deletes an object on a cluster, and what does not (docs/end-a-placement.md). Each scenario has a Namespace of
-//! its own.
+//! When objects on a cluster are deleted, and when they stay (docs/end-a-placement.md). Each scenario has its own
+//! Namespace.
 
 mod agent;
 mod app;

@@ -10,7 +10,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// An eviction of its own name.
+/// The manifest of an eviction. `more` continues its spec.
 fn eviction(name: &str, placement: &str, cluster: &str, more: &str) -> String {
     format!(
         "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacementEviction, \
@@ -110,7 +110,7 @@ fn what_makes_no_sense_is_refused(fleet: &Fleet) {
         &eviction("no-4", "web", "member-1", ""),
         "clusterName is immutable",
     );
-    // As an older manifest has it.
+    // Older manifests use v1alpha1.
     let old = eviction("no-5", "none", "member-3", "").replace("v1beta1", "v1alpha1");
     fleet.apply("hub", &old);
     eventually("it is said to be invalid", || {
@@ -119,7 +119,7 @@ fn what_makes_no_sense_is_refused(fleet: &Fleet) {
 }
 
 fn a_budget_is_kept(fleet: &Fleet) {
-    // Together, in one file: the budget counts.
+    // The budget also applies if it is in the same file as the eviction.
     let first = binding(fleet, "web", "member-1");
     let manifests = [
         budget("web", "{minAvailable: 3}"),
@@ -143,7 +143,7 @@ fn a_budget_is_kept(fleet: &Fleet) {
     };
     let before = version("web-1");
     fleet.apply("hub", &budget("web", "{minAvailable: 2}"));
-    // Three at once: the second and the third would break it.
+    // Three evictions at once. The second and the third would violate the budget.
     let three: Vec<String> = MEMBERS
         .iter()
         .map(|member| eviction(&format!("web-of-{member}"), "web", member, ""))
@@ -156,7 +156,7 @@ fn a_budget_is_kept(fleet: &Fleet) {
     eventually("one of them is executed", || {
         let mut outcomes = outcomes();
         outcomes.sort();
-        // A later one may have found the first cluster chosen again.
+        // A later eviction may be allowed, too, if the first cluster was already scheduled again.
         outcomes
             .iter()
             .all(|outcome| outcome.starts_with("True ") && !outcome.ends_with("Unknown"))
@@ -175,7 +175,7 @@ fn a_budget_is_kept(fleet: &Fleet) {
     assert_eq!(outcome(fleet, "web-1"), "True False");
 }
 
-/// A backup brings them back with other UIDs and without statuses. The budget would allow them by now.
+/// Restored evictions have new UIDs and no status. The budget would allow them by now.
 fn evictions_from_a_backup_evict_nothing(fleet: &Fleet) {
     let bindings = || MEMBERS.map(|member| binding(fleet, "web", member));
     let before = bindings();

@@ -1,4 +1,4 @@
-//! One placement's life on a real fleet: a hub and three members, as a user would see it with kubectl.
+//! The lifecycle of one placement on three members, as a user sees it with kubectl.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! What custom resources say of themselves on their clusters decides about the placement. The test
-//! writes their statuses as their controllers would.
+//! The status of a custom resource on its cluster determines the placement's availability. The tests write these
+//! statuses as a controller would.
 
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
@@ -36,7 +36,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-/// A kind with a status of any form.
+/// A CRD that accepts any status.
 fn crd(plural: &str, kind: &str, group: &str) -> String {
     let any = "{type: object, x-kubernetes-preserve-unknown-fields: true}";
     format!(
@@ -81,7 +81,7 @@ spec:
     )
 }
 
-/// Writes what a controller says of an object's generation on a cluster: type, status, reason, message.
+/// Writes an object's status on a cluster for generation `of`. Each condition is (type, status, reason, message).
 fn says(fleet: &Fleet, cluster: &str, what: &str, of: i64, list: &[(&str, &str, &str, &str)]) {
     let conditions: Vec<Value> = list
         .iter()
@@ -99,7 +99,7 @@ fn says(fleet: &Fleet, cluster: &str, what: &str, of: i64, list: &[(&str, &str, 
 
 const READY: (&str, &str, &str, &str) = ("Ready", "True", "Ok", "");
 
-/// What the placement says of a cluster.
+/// A field of the cluster's entry in the placement's status.
 fn entry(fleet: &Fleet, cluster: &str, path: &str) -> String {
     let path = format!("{{.status.placementStatuses[?(@.clusterName==\"{cluster}\")]{path}}}");
     fleet.get("hub", "crp shop", &path)
@@ -196,7 +196,7 @@ fn what_is_under_way_and_what_failed_show_per_cluster(fleet: &Fleet) {
     );
 }
 
-/// What is waited for is kept up to date, but not by a write for each word.
+/// The hub reports the latest message, but doesn't write a status for every change.
 fn a_chatty_controller_is_followed_at_leisure(fleet: &Fleet) {
     let reports = || -> u64 {
         let lines = fleet.writes();
@@ -245,7 +245,7 @@ fn a_person_sees_what_is_waited_for(fleet: &Fleet) {
         assert_eq!(deadline.duration_since(since).as_secs(), 600, "{told:#}");
     }
 
-    // A component says itself when it times out.
+    // A component reports its own deadline.
     let clock = json!({"status": {"state": "Processing", "processingSince": "2026-01-01T00:00:00Z",
                                   "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:10:00Z"}});
     fleet
@@ -347,7 +347,7 @@ fn a_rollout_holds_at_a_cluster_that_fails(fleet: &Fleet) {
                 && condition(fleet, "shop", "RolloutStarted", "status") == "False"
         },
     );
-    // More news of the cluster has the placement looked at again: that moves nothing either.
+    // Another status change triggers a reconcile, which must not advance the rollout either.
     says(
         fleet,
         first,

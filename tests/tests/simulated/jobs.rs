@@ -25,7 +25,7 @@ fn set_up() -> Fleet {
     fleets::joined("jobs", &[MEMBER])
 }
 
-/// A placement of the namespace of that name, with one Job.
+/// A placement of one namespace with one Job. The placement and the namespace have the same name.
 struct App<'a>(&'a Fleet, &'a str);
 
 impl App<'_> {

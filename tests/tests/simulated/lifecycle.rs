@@ -1,5 +1,4 @@
-//! What a placement goes through between its making and its end: floods of changes, deletion in every
-//! state, statuses that come back.
+//! The lifecycle of a placement: floods of changes, deletion in every state, and statuses that are copied to the hub.
 #![allow(
     clippy::disallowed_methods,
     reason = "the flood may make more snapshots if it takes longer"
@@ -20,7 +19,7 @@ use self::app::{content, is_available, placement, value};
 use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// How long the flood of the test lasts; `WINDLASS_TEST_FLOOD` sets another number of seconds.
+/// The duration of the flood. `WINDLASS_TEST_FLOOD` overrides it.
 const FLOOD_SECONDS: u64 = 10;
 const EDIT_EVERY: Duration = Duration::from_millis(20);
 
@@ -30,7 +29,7 @@ fn place(fleet: &Fleet, name: &str, fields: &str) {
     eventually(&format!("{name} is placed"), || is_available(fleet, name));
 }
 
-/// Nothing of a placement is left on the hub.
+/// Whether the placement, its bindings and its snapshots are gone from the hub.
 fn is_gone(fleet: &Fleet, name: &str) -> bool {
     let left = |what: &str| {
         let label = format!("{what} -l kubernetes-fleet.io/parent-CRP={name}");
@@ -68,7 +67,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-/// A kind with a status, of both scopes.
+/// A namespaced kind with a status subresource.
 const THINGS: &str = r"
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -85,7 +84,7 @@ spec:
     schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
 ";
 
-/// Fifty edits a second of one object: at most 7 snapshots, and one more for every ten seconds that it took.
+/// Fifty edits a second of one object create at most 7 snapshots, plus one for every ten seconds.
 fn a_flood_makes_few_snapshots_and_ends_everywhere(fleet: &Fleet) {
     let seconds =
         std::env::var("WINDLASS_TEST_FLOOD").map_or(FLOOD_SECONDS, |s| s.parse().unwrap());
@@ -121,7 +120,7 @@ fn a_flood_makes_few_snapshots_and_ends_everywhere(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp flood --timeout=60s");
 }
 
-/// Edits a ConfigMap over and over through one connection; its value counts the edits.
+/// Edits a ConfigMap repeatedly over one connection. Its value is the number of the edit.
 fn flood(fleet: &Fleet, namespace: &str, edits: u64) {
     drop(rustls::crypto::ring::default_provider().install_default());
     let kubeconfig = Kubeconfig::read_from(fleet.kubeconfig("hub")).unwrap();
@@ -146,7 +145,7 @@ fn flood(fleet: &Fleet, namespace: &str, edits: u64) {
     });
 }
 
-/// How many versions are kept, of resources and of the policy.
+/// The limit applies to resource snapshots and to policy snapshots.
 fn history_is_bounded(fleet: &Fleet) {
     place(
         fleet,
@@ -187,7 +186,7 @@ fn history_is_bounded(fleet: &Fleet) {
 
 const ABANDON: &str = "strategy: {deleteStrategy: {propagationPolicy: Abandon}}";
 
-/// What Abandon leaves on a member: the object, with nothing of ours.
+/// Whether the objects are still on the member, without the hub's owner references, labels and annotations.
 fn is_nobodys(fleet: &Fleet, member: &str, namespace: &str) -> bool {
     let marks = "{.metadata.ownerReferences}{.metadata.labels.windlass\\.dev/placed}{.metadata.annotations}";
     value(fleet, member, namespace) == "1"
@@ -213,7 +212,7 @@ fn abandoned_objects_stay_and_are_nobodys(fleet: &Fleet) {
     for member in MEMBERS {
         assert!(is_nobodys(fleet, member, "kept"), "{member}");
     }
-    // What was abandoned can be taken over again, and then goes with its placement, being adopted.
+    // A new placement adopts the abandoned objects. When it is deleted, it releases them.
     place(fleet, "kept", "");
     fleet.apply("hub", &content("kept", "2"));
     eventually("it is managed again", || {
@@ -256,7 +255,7 @@ fn deleted_while_it_rolls(fleet: &Fleet) {
     let strategy = "strategy: {rollingUpdate: {maxUnavailable: 1, maxSurge: 0}}";
     fleet.apply("hub", &placement("rolls", strategy));
     eventually("it is placed", || is_available(fleet, "rolls"));
-    // No node has so many processors.
+    // No node has this many CPUs.
     fleet.apply("hub", &deployment("9999"));
     eventually("it rolls, and is stuck", || {
         condition(fleet, "rolls", "RolloutStarted", "status") == "False"
@@ -296,7 +295,7 @@ fn deleted_and_made_anew_at_once(fleet: &Fleet) {
     assert!(is_gone(fleet, "again"));
 }
 
-/// The CRD goes, on the hub and on one of the members; the other one never had it.
+/// The CRD is deleted on the hub and on one member. The other member never had it.
 fn deleted_without_the_kind_that_it_selects(fleet: &Fleet) {
     let gauge = THINGS.replace("things", "gauges").replace("Thing", "Gauge");
     for plane in ["hub", "member-1"] {
@@ -369,7 +368,7 @@ fn a_status_comes_back_to_its_origin(fleet: &Fleet) {
         "0",
         "a status is no new content"
     );
-    // With several clusters there is no one status.
+    // With several clusters, there is no single status to copy.
     let several = MIRROR.replace("[member-1]", "[member-1, member-2]");
     fleet.apply("hub", &placement("mirror", &several));
     eventually("why not is told", || {
@@ -426,7 +425,7 @@ metadata: {name: agent-1}
 spec: {identity: {kind: User, name: agent-1}, heartbeatPeriodSeconds: 600}
 ";
 
-/// A cluster that an agent serves is told by Works: what is abandoned stays there, and statuses come back.
+/// A cluster with an agent behaves like one in push mode.
 fn the_same_through_an_agent(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     fleet.apply("hub", AGENT);

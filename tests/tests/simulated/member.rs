@@ -1,4 +1,4 @@
-//! The apply engine on a real member: what others do to what we place, and what is hard to place.
+//! The apply engine on a member: changes by others to placed objects, and objects that are hard to apply.
 
 mod left;
 mod recreated;
@@ -123,7 +123,7 @@ fn a_crd_and_its_resources_go_together(fleet: &Fleet) {
     eventually("the placement says so", || is_available(fleet, "custom"));
 }
 
-/// The resource uses what only the new version has, as after the upgrade of an operator.
+/// The resource uses a field that only the new version has, as after the upgrade of an operator.
 fn a_crd_gets_another_version(fleet: &Fleet) {
     let crd = |versions: &str| {
         format!(
@@ -243,7 +243,7 @@ fn marks_are_put_back(fleet: &Fleet) {
     );
 }
 
-/// Somebody writes what we write, again and again: they are not answered write for write.
+/// Another client keeps overwriting our field. The hub doesn't respond to every write.
 fn a_quarrel_is_slow(fleet: &Fleet) {
     let applies = || -> u64 {
         let lines = fleet.writes();
@@ -337,7 +337,7 @@ fn deleted_placements_leave_no_applied_work(fleet: &Fleet) {
     });
 }
 
-/// Two placements of equal content: what is refused to one is not said of the other.
+/// Two placements have the same content. Only the second one reports the conflict.
 fn one_of_two_equal_placements_has_it(fleet: &Fleet) {
     fleet.apply("hub", &namespace("twin"));
     fleet.apply("hub", &config("twin", "c", "{a: '0'}"));
@@ -388,7 +388,7 @@ fn what_lost_its_owner_goes_too(fleet: &mut Fleet) {
     for name in ["c", "kept"] {
         fleet.kubectl(MEMBER, &format!("patch cm {name} -n bare {bare}"));
     }
-    // Were the binding alive, a delivery would own the objects anew first.
+    // Delete the binding, too. Otherwise a delivery would restore the owner references first.
     fleet.kubectl("hub", "delete crp bare --wait=false");
     fleet.kubectl(
         "hub",
@@ -409,7 +409,7 @@ fn what_lost_its_owner_goes_too(fleet: &mut Fleet) {
     assert_eq!(fleet.get(MEMBER, "cm kept -n bare", marks), "");
 }
 
-/// A cluster that has joined under two names: the one's AppliedWork is not the other's.
+/// The cluster has joined under two names. Neither name may use the other's AppliedWork.
 fn the_applied_work_of_another_name_is_not_shared(fleet: &Fleet) {
     fleet.apply(
         MEMBER,

@@ -1,4 +1,4 @@
-//! Namespaced placements on a real fleet: what a team sees that has rights in one namespace only.
+//! Namespaced placements, as seen by a team with rights in only one namespace.
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
@@ -153,8 +153,8 @@ fn a_copy_that_is_refused_holds_nothing_up(fleet: &Fleet) {
     fleet.kubectl("hub", &format!("delete {policy} no-copies"));
     let mut limit = 5;
     eventually("the copy is back", || {
-        // By itself it is tried every 30 s; a change is looked at at once. The next one waits until the hub has seen this
-        // one.
+        // The hub retries only every 30 s, but reconciles a change immediately. Make the next change only after the hub
+        // has observed the last one.
         let generation = fleet.get("hub", "crp namespaces", "{.metadata.generation}");
         let seen = "{.status.conditions[0].observedGeneration}";
         if fleet.get("hub", "crp namespaces", seen) == generation {
@@ -185,7 +185,7 @@ fn a_copy_of_the_status_can_be_read_in_the_namespace(fleet: &Fleet) {
         copy(fleet, "{.metadata.ownerReferences[0].kind}"),
         "ClusterResourcePlacement"
     );
-    // Taken away, or changed, it comes back as it was.
+    // The hub restores a deleted or edited copy.
     fleet.kubectl("hub", "delete crps namespaces -n web");
     eventually("the copy is back", || copy(fleet, available) == "True");
     let forged = "patch crps namespaces -n web --type=merge -p {\"sourceStatus\":{\"observedResourceIndex\":\"7\"}}";
@@ -412,7 +412,7 @@ spec:
       jsonPatchOverrides: [{op: add, path: /subjects, value: [{kind: User, name: eve}]}]
 ";
 
-/// What is no kind to select, out of an envelope or by an override.
+/// Envelopes and overrides must not bypass the restrictions on selectors.
 fn what_goes_around_selection_is_refused(fleet: &Fleet) {
     let version =
         |member: &str| fleet.get(member, "cm settings -n web", "{.metadata.resourceVersion}");
@@ -478,7 +478,7 @@ fn what_goes_around_selection_is_refused(fleet: &Fleet) {
     );
 }
 
-/// ClusterResourcePlacement `web.x` beside ResourcePlacement `web/x`: their AppliedWorks would have one name.
+/// The AppliedWorks of ClusterResourcePlacement `web.x` and ResourcePlacement `web/x` would have the same name.
 fn two_placements_with_one_name_do_not_meet(fleet: &Fleet) {
     let rival = "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ClusterResourcePlacement\n\
                  metadata: {name: web.x}\nspec:\n  resourceSelectors: \
@@ -554,7 +554,7 @@ fn an_administrator_may_allow_rights(fleet: &mut Fleet) {
     });
 }
 
-/// The namespace goes while its placements are there: they end with it, and what they placed goes, too.
+/// Deleting the namespace deletes its placements, and the objects that they placed.
 fn a_namespace_goes_with_its_placements(fleet: &Fleet) {
     fleet.kubectl("hub", "delete ns web --timeout=120s");
     assert!(everywhere(

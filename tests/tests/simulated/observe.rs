@@ -1,4 +1,4 @@
-//! The hub seen from outside on a real fleet: metrics, events, and `windlass status --watch`.
+//! The hub's metrics and events, and `windlass status --watch`.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -26,7 +26,7 @@ fn settings(value: &str) -> String {
     )
 }
 
-/// A fleet, and the names that the scenarios have seen on its page of metrics.
+/// A fleet, and the metric names that the scenarios have seen.
 struct Metrics {
     fleet: Fleet,
     names: Mutex<BTreeSet<String>>,
@@ -41,7 +41,7 @@ impl Metrics {
         page
     }
 
-    /// Value of the series of that name that has all those labels.
+    /// The value of the first series with this name and all these labels.
     fn value(&self, name: &str, labels: &[&str]) -> Option<f64> {
         let page = self.page();
         let line = page.lines().find(|line| {
@@ -122,7 +122,7 @@ fn a_failure_is_seen_and_vanishes(metrics: &Metrics) {
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}";
     fleet.apply("hub", namespace);
     fleet.apply("hub", &settings("1"));
-    // Somebody else's namespace on one member, which the placement may not take over.
+    // On one member, the namespace already exists, and the placement may not take it over.
     fleet.apply("member-2", namespace);
     fleet.apply("hub", PLACEMENT);
     let pair = [
@@ -207,7 +207,7 @@ fn quiet_makes_no_news(metrics: &Metrics) {
         fleet.get("hub", "events.events.k8s.io -n default", path)
     };
     let (before, news) = (count(fleet), events(fleet));
-    // Probes are what a hub does when nothing changes. Several rounds of them must cause no event.
+    // An idle hub only probes its members. Several rounds of probes must cause no event.
     let probes = |member: &str| {
         let labels = [member, "resource=\"/version\"", "code=\"200\""];
         metrics.value("windlass_api_requests_total", &labels)
@@ -220,8 +220,8 @@ fn quiet_makes_no_news(metrics: &Metrics) {
     assert_eq!(count(fleet), before, "{news:#?}\n{:#?}", events(fleet));
 }
 
-/// It has the placement looked at, but what that selects is not looked up for it. For half a minute after the
-/// start the hub does so of itself, for kinds that may still come.
+/// A binding's status triggers a reconcile of the placement, but no new selection. The test retries, because for 30 s
+/// after its start the hub reselects anyway, in case more kinds appear.
 fn a_report_has_nothing_selected_again(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let names = fleet.get("hub", "crb", "{.items[*].metadata.name}");
@@ -249,7 +249,7 @@ fn a_report_has_nothing_selected_again(metrics: &Metrics) {
 fn a_change_is_followed_to_its_end(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let followed = std::thread::scope(|scope| {
-        // A third cluster that does not exist yet keeps the rollout open while it is followed.
+        // Asking for a third cluster, which doesn't exist, keeps the rollout incomplete while the command watches.
         fleet.kubectl(
             "hub",
             "patch crp shop --type merge -p {\"spec\":{\"policy\":{\"numberOfClusters\":3}}}",
@@ -350,7 +350,7 @@ fn series_go_with_their_objects(metrics: &Metrics) {
     );
 }
 
-/// An update run that waits for somebody has series, and they go with it.
+/// The series disappear when the run is deleted.
 fn a_run_that_waits_is_seen(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     fleet.apply(
@@ -401,7 +401,7 @@ spec: {placementName: staged, stagedRolloutStrategyName: asks, state: Run}
     });
 }
 
-/// A repository of charts and an Addon of it that can't be made have series, which go with them.
+/// The Addon can't be rendered. The series of both objects disappear when the objects are deleted.
 fn a_repository_of_addons_is_seen(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let web = Web::start();
@@ -451,7 +451,7 @@ spec: {{chart: {{repository: charts, name: web}}, values: {{}}, namespace: pages
 
 fn the_page_lists_what_is_served(metrics: &Metrics) {
     let page = std::fs::read_to_string(root().join("docs/metrics.md")).unwrap();
-    // What comes after is another process's, and is in its own suite.
+    // The rest of the page lists the operator's metrics, which its own suite tests.
     let (of_hub, _) = page.split_once("\n## The operator\n").unwrap();
     let listed: BTreeSet<String> = of_hub
         .lines()

@@ -1,4 +1,4 @@
-//! What the API server takes for an override, and what it refuses, by schema and CEL.
+//! The schema and CEL rules of overrides.
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 

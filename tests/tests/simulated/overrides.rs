@@ -1,4 +1,4 @@
-//! What differs per cluster, on a real fleet: overrides, variables, envelopes, and what is wrong with them.
+//! Per-cluster differences: overrides, variables and envelopes, and their errors.
 
 mod envelopes;
 mod unstored;
@@ -21,7 +21,7 @@ fn config(namespace: &str, data: &str) -> String {
     )
 }
 
-/// A placement of the namespace of its name, one cluster at a time.
+/// A placement of the namespace with the same name. It updates one cluster at a time.
 fn placement(name: &str, more: &str) -> String {
     format!(
         "
@@ -36,7 +36,7 @@ spec:
     )
 }
 
-/// A ResourceOverride of ConfigMap c; `rules` as (value of the label env, patches).
+/// A ResourceOverride of ConfigMap `c`. Each rule is (value of the label `env`, patches).
 fn on_config(namespace: &str, name: &str, rules: &[(&str, &str)]) -> String {
     let rules: String = rules
         .iter()
@@ -160,7 +160,7 @@ spec:
             && data(fleet, "member-2", "app", "at") == "t-member-2 $5 ${MEMBER-CLUSTER-NAME}"
             && data(fleet, "member-3", "app", "at") == "t-member-3 $5 ${MEMBER-CLUSTER-NAME}"
             && MEMBERS.iter().all(|member| {
-                // What covers a namespace covers everything in it.
+                // An override of a namespace also applies to the objects in it.
                 ["ns app", "cm c -n app"]
                     .iter()
                     .all(|what| fleet.get(member, what, "{.metadata.labels.at}") == *member)
@@ -249,7 +249,7 @@ fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
         &(namespace("three") + &config("three", "{a: v1, b: x}") + &placement("three", "")),
     );
     eventually("it is placed", || is_available(fleet, "three"));
-    // Whoever holds /data/none on member-1 only.
+    // Only member-1 gets the patch of /data/none, which doesn't exist.
     let rules = |path: &str| {
         let bad = patch("replace", path, "one");
         on_config(
@@ -283,14 +283,14 @@ fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
         "x",
         "what runs there is left alone"
     );
-    // New content goes to the others, too, and not there.
+    // New content reaches the other clusters, but not member-1.
     fleet.apply("hub", &config("three", "{a: v2, b: x}"));
     eventually("the others get the new content", || {
         ["member-2", "member-3"]
             .iter()
             .all(|m| data(fleet, m, "three", "a") == "v2")
     });
-    // Nor does it after a restart.
+    // A restart doesn't change that.
     fleet.kill_hub();
     fleet.start_hub_with(&FLAGS);
     eventually("it is still told", || {
@@ -307,7 +307,7 @@ fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
 }
 
 fn an_override_that_goes_ends_clean(fleet: &Fleet) {
-    // Nobody moves a binding under External: what it names stays, and the override goes all the same.
+    // With the strategy External, the binding keeps its override snapshot. The override can still be deleted.
     fleet.apply("hub", &(namespace("ext") + &config("ext", "{a: base}")));
     let external = placement("ext", "");
     let (head, _) = external.split_once("  strategy:").unwrap();
@@ -465,15 +465,15 @@ data:
 }
 
 fn at_rest_nothing_is_written(fleet: &mut Fleet) {
-    // Heartbeats go on.
+    // Heartbeats continue.
     let counts = |line: &str| !line.contains("memberclusters");
     drop(fleet.settled(counts));
     fleet.kill_hub();
     fleet.start_hub_with(&FLAGS);
     let after_restart = fleet.settled(counts);
     assert!(after_restart.is_empty(), "{after_restart:?}");
-    // A new version that concerns member-1 only: its snapshot, the old one's label, a name on each binding
-    // and its status, the placement's, and what member-1 gets.
+    // This version affects only member-1. The hub writes the new snapshot, the old snapshot's label, each binding and
+    // its status, the placement's status, and the object on member-1.
     let version = |value: &str| {
         let (test, prod) = (
             patch("add", "/data/b", value),

@@ -1,5 +1,5 @@
-//! What runs on clusters stays until somebody asks for its end: protected placements, placements that are missing, and
-//! the deletion of their kind. Each case compares the placed objects before and after.
+//! Placed objects stay until a user asks for their removal. This covers protected placements, missing placements and
+//! deleted CRDs. Each scenario compares the placed objects before and after.
 
 mod held;
 mod running;
@@ -21,7 +21,7 @@ metadata: {name: agent-1}
 spec: {identity: {kind: User, name: agent-1}, heartbeatPeriodSeconds: 600}
 ";
 
-/// A protected placement in a Namespace, which is placed for it.
+/// A protected ResourcePlacement, and a placement of its Namespace.
 const INSIDE: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: inside}}
 ---
@@ -41,7 +41,7 @@ spec:
   resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: c}]
   policy: {placementType: PickFixed, clusterNames: [member-1]}
 ";
-/// Has the API server keep ResourcePlacements for now.
+/// Makes the API server reject the deletion of ResourcePlacements.
 const KEEPS_PLACEMENTS: &str = "
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -92,8 +92,8 @@ fn value(fleet: &Fleet, name: &str) -> String {
     fleet.get("member-1", &format!("cm c -n {name}"), "{.data.a}")
 }
 
-/// What is placed, by UID and generation; of what has no generation, by the version of its last write. Of the cluster
-/// with an agent, the Work.
+/// The UID and generation of each placed object, or its resourceVersion if it has no generation. The last entry is the
+/// Work of the cluster with an agent.
 fn placed(fleet: &Fleet, name: &str) -> Vec<String> {
     let write = "{.metadata.uid} {.metadata.resourceVersion}";
     let generation = "{.metadata.uid} {.metadata.generation}";
@@ -114,7 +114,7 @@ fn owned(fleet: &Fleet, what: &str, name: &str, path: &str) -> String {
     fleet.get("hub", &label, &format!("{{.items[*]{path}}}"))
 }
 
-/// Notes of the events of a reason about objects whose name begins like that.
+/// The notes of the events with this reason, about objects whose names start with `about`.
 fn events(fleet: &Fleet, reason: &str, about: &str) -> Vec<String> {
     let path = format!(
         "{{range .items[?(@.reason==\"{reason}\")]}}{{.regarding.name}}\t{{.note}}\n{{end}}"
@@ -197,7 +197,7 @@ fn the_agent_removes_only_what_was_given_up(Fixture { agents, .. }: &Fixture) {
 }
 
 fn the_agent_removes_nothing_when_placements_or_kinds_are_lost(Fixture { agents, .. }: &Fixture) {
-    // The one is the Work of the protected placement, which was given up.
+    // Only the Work of the protected placement was removed, after its protection ended.
     assert_eq!(agents.removed().len(), 1);
 }
 
@@ -218,7 +218,7 @@ fn a_namespace_deleted_by_mistake_stays_on_the_clusters(fleet: &mut Fleet) {
     });
     assert_eq!(placed(fleet, name), before);
     assert_eq!(condition(fleet, name, "Available", "status"), "True");
-    // A hub that starts anew reads what it has to keep.
+    // After a restart, the hub still keeps the objects.
     fleet.kill_hub();
     fleet.start_hub();
     drop(fleet.settled(|_| true));
@@ -231,7 +231,7 @@ fn a_namespace_deleted_by_mistake_stays_on_the_clusters(fleet: &mut Fleet) {
     let plan = ["plan", name, "--kubeconfig", &kubeconfig.to_string_lossy()];
     let plan = fleet.windlass(&plan).unwrap();
     assert!(plan.contains("ConfigMap kept/c"), "{plan}");
-    // One object is there again, and counts; the others stay.
+    // One object is recreated, and follows the hub again. The others stay as they are.
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: kept}}\n---\n";
     let config =
         "{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: kept}, data: {a: '2'}}";
@@ -285,7 +285,7 @@ fn a_protected_placement_waits(fleet: &Fleet) {
     });
 }
 
-/// The API server deletes what is in a Namespace in any order. Here the binding comes first.
+/// The API server deletes a Namespace's objects in any order. Here it deletes the binding first.
 fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
     fleet.apply("hub", INSIDE);
     let object = || fleet.get("member-1", "cm c -n inside", "{.metadata.uid}");
@@ -321,7 +321,7 @@ fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
     });
 }
 
-/// As after a restore that has brought the bindings first.
+/// The same state as after a restore that has created the bindings first.
 fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);
@@ -354,12 +354,12 @@ fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
         condition(fleet, name, "Available", "status") == "True"
     });
     assert_eq!(owned(fleet, "crb", name, ".metadata.uid"), bindings);
-    // The Work names another snapshot now; nothing of what it holds is new.
+    // The Work now names another snapshot, but its objects haven't changed.
     assert_eq!(placed(fleet, name)[..3], before[..3]);
 }
 
-/// As after a restore that has brought a placement and another version of what it selects: whoever delivers, the clusters
-/// keep what they have until somebody decides.
+/// The same state as after a restore of a placement with another version of its objects. In both delivery modes, the
+/// clusters keep their version until a user decides.
 fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);
@@ -386,7 +386,7 @@ fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
             && told.contains("changed   ConfigMap lost/c: /data/a"),
         "{told}"
     );
-    // What a placement never put there does not go with it.
+    // Deleting a placement doesn't delete objects that it never applied.
     fleet.kubectl("hub", "delete crp lost --timeout=60s");
     drop(fleet.settled(|_| true));
     assert_eq!(placed(fleet, name), before);
@@ -403,7 +403,7 @@ fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
     assert_ne!(after[3], before[3], "the agent has the hub's version, too");
 }
 
-/// Nothing on the clusters changes, and creating their MemberClusters again is enough to go on.
+/// Nothing changes on the clusters. Recreating the MemberClusters resumes delivery.
 fn a_deleted_kind_of_clusters_takes_nothing_along(fleet: &Fleet) {
     const PUSH: &str = "
 apiVersion: cluster.kubernetes-fleet.io/v1beta1

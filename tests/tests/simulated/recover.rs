@@ -1,5 +1,5 @@
-//! A hub that was restored from a backup: what clusters keep is listed and accepted, either way; what no placement
-//! stands for is adopted or deleted. What runs on the members keeps its UIDs and generations.
+//! `windlass recover` and `windlass orphans`, after the hub was restored from a backup. Users accept either the hub's
+//! or the clusters' version, and adopt or delete orphans. Objects on the members keep their UIDs and generations.
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -11,7 +11,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const APPS: [&str; 4] = ["web", "shop", "lost", "left"];
-/// What only the later version has, and no output may show.
+/// A Secret's value in the later version. No output may show it.
 const SECRET: &str = "only-for-the-app";
 
 fn placement(name: &str) -> String {
@@ -25,7 +25,7 @@ spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {na
     )
 }
 
-/// What a placement of that name selects.
+/// The objects that the placement with this name selects.
 fn content(name: &str, value: &str) -> String {
     format!(
         "
@@ -55,7 +55,7 @@ spec:
     )
 }
 
-/// What the later version adds.
+/// The Secret that the later version adds.
 fn addition(name: &str) -> String {
     format!(
         "{{apiVersion: v1, kind: Secret, metadata: {{name: new, namespace: {name}}}, stringData: {{word: {SECRET}}}}}"
@@ -82,7 +82,7 @@ fn value(fleet: &Fleet, plane: &str, namespace: &str) -> String {
     fleet.get(plane, &format!("cm c -n {namespace}"), "{.data.a}")
 }
 
-/// A hub that starts while a placement is being deleted.
+/// The hub starts while a placement is being deleted.
 fn what_goes_is_not_made_anew(fleet: &mut Fleet) {
     fleet.apply("hub", &content("going", "1"));
     let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}}, resourceSelectors";
@@ -105,7 +105,7 @@ fn what_goes_is_not_made_anew(fleet: &mut Fleet) {
     );
 }
 
-/// Takes all placements off the hub, with all that belongs to them, while no hub runs.
+/// Deletes all placements, bindings and snapshots from the hub. No hub process may be running.
 fn lose_all(fleet: &Fleet) {
     let names = fleet
         .kubectl("hub", "get crp,crb -o name")
@@ -244,7 +244,7 @@ fn what_clusters_have_outlives_the_hubs_memory(fixture: &mut Fixture) {
     place_two_versions(fleet);
     fixture.before = MEMBERS.map(|member| identities(fleet, member, &APPS));
 
-    // As from a backup of the first version: two placements are older, two were not there yet.
+    // Simulate a backup of the first version: two placements are older, and two didn't exist yet.
     fleet.kill_hub();
     lose_all(fleet);
     for name in ["web", "shop"] {

@@ -1,4 +1,4 @@
-//! Several hub processes on a real fleet: one acts, and another takes over however that one ends.
+//! Several hub processes: one is the leader, and another takes over when it stops for any reason.
 
 use std::cell::RefCell;
 use std::process::ExitStatus;
@@ -10,7 +10,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
-/// A lease that is over sooner than the default one.
+/// A lease that expires sooner than the default one.
 const SHORT: [&str; 6] = [
     "--leader-lease-duration",
     "4",
@@ -73,7 +73,7 @@ fn holder(fleet: &Fleet) -> String {
     lease(fleet, "holderIdentity")
 }
 
-/// How often a process has read the lease, according to its page of metrics.
+/// The number of times that a process has read the lease, according to its metrics.
 fn lease_reads(metrics: &str) -> u64 {
     let parts = [
         "windlass_api_requests_total{",
@@ -93,7 +93,7 @@ fn exit_status(hub: &mut HubProcess) -> ExitStatus {
     hub.ended().unwrap()
 }
 
-/// A process that stands by, with all that it has to know read.
+/// Starts a standby, and waits until it is ready and connected to the members.
 fn standby(fleet: &Fleet, flags: &[&str]) -> HubProcess {
     let hub = fleet.spawn_hub(flags);
     eventually("the standby is ready", || hub.is_ready());
@@ -179,7 +179,7 @@ fn a_killed_leader_is_replaced(Fixture { leader, fleet }: &mut Fixture) {
 fn a_leader_that_is_told_to_end_hands_over(Fixture { leader, fleet }: &mut Fixture) {
     let other = standby(fleet, &PATIENT);
     assert_eq!(lease(fleet, "leaseDurationSeconds"), LONG[1]);
-    // In the middle of something: the change has just been made.
+    // Stop the leader while it handles a change.
     fleet.apply("hub", &placed("web", "3"));
     leader.signal("TERM");
     eventually("another process leads", || other.leads());
@@ -235,7 +235,7 @@ fn a_leader_that_wakes_up_late_harms_nothing(Fixture { leader, fleet }: &mut Fix
         losses() > earlier,
         "it ends because it sees the new leader, not after a timeout"
     );
-    // A change that the leader makes comes after whatever the old one may have sent.
+    // Wait for a change by the new leader, so that any request from the old one has arrived.
     fleet.apply("hub", &placed("mark", "1"));
     eventually("the leader works", || is_available(fleet, "mark", "0"));
     fleet.kubectl("hub", "delete crp mark --timeout=60s");
@@ -246,7 +246,8 @@ fn a_leader_that_wakes_up_late_harms_nothing(Fixture { leader, fleet }: &mut Fix
     *leader = new;
 }
 
-/// Every object of ours with its version, on the hub and on the members. Clusters have heartbeats.
+/// The resourceVersions of our objects on the hub and on the members. MemberClusters are left out, because heartbeats
+/// change them.
 fn state(fleet: &Fleet) -> String {
     let versions = "{.items[*].metadata.name}={.items[*].metadata.resourceVersion}";
     let mut state = fleet.get("hub", "crp,crb,crs,csps", versions);

@@ -1,4 +1,4 @@
-//! A hub that lost what it knew, or was given it back piece by piece, changes nothing on its clusters.
+//! A hub that has lost its objects, or is restored piece by piece, changes nothing on its clusters.
 
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
@@ -7,8 +7,8 @@ use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
-/// What is restored of an app, in turn: its Bindings, its Placement, its Namespace with a ConfigMap, its Deployment.
-/// Every order in which the Deployment has a Namespace.
+/// The orders in which an app is restored: `b` is its bindings, `p` its placement, `n` its Namespace with a ConfigMap,
+/// and `d` its Deployment. These are all orders with the Namespace before the Deployment.
 const ORDERS: [&str; 12] = [
     "bpnd", "bnpd", "bndp", "pbnd", "pnbd", "pndb", "nbpd", "nbdp", "npbd", "npdb", "ndbp", "ndpb",
 ];
@@ -28,7 +28,8 @@ fn deployment(app: &str, image: &str) -> String {
     )
 }
 
-/// Whether an app is in a ResourcePlacement, beside one of its Namespace alone. Neither can be restored before that.
+/// Whether an app uses a ResourcePlacement, plus a placement of only its Namespace. Such an app's Namespace must be
+/// restored first.
 fn is_namespaced(app: &str) -> bool {
     app.starts_with("app-n")
 }
@@ -55,7 +56,7 @@ fn is_available(fleet: &Fleet, app: &str) -> bool {
         && (!is_namespaced(app) || fleet.get("hub", &format!("rp app -n {app}"), inside) == "True")
 }
 
-/// UIDs and generations of what an app has on the members: whatever is deleted, made anew or changed shows.
+/// The UIDs and generations of the apps' objects on the members. They reveal any deletion, recreation or change.
 fn running(fleet: &Fleet, apps: &[String]) -> Vec<String> {
     let mut all = Vec::new();
     for member in MEMBERS {
@@ -74,7 +75,7 @@ fn running(fleet: &Fleet, apps: &[String]) -> Vec<String> {
     all
 }
 
-/// Objects as a backup tool brings them back: without what the API server had set, and without statuses.
+/// Returns objects as a backup tool restores them: without server-set metadata and without statuses.
 fn backup(fleet: &Fleet, what: &str) -> String {
     let text = fleet.kubectl("hub", &format!("get {what} -o json"));
     let mut list: Value = serde_json::from_str(&text).unwrap();
@@ -101,7 +102,7 @@ fn backup(fleet: &Fleet, what: &str) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": cleaned.collect::<Vec<_>>()}).to_string()
 }
 
-/// The hub forgets all apps; its clusters stay joined.
+/// Deletes all apps from the hub. The clusters stay joined.
 fn forget(fleet: &Fleet, apps: &[String]) {
     let inside = apps.iter().filter(|app| is_namespaced(app));
     let inside = inside.map(|app| ("rb,rp".to_owned(), format!("-n {app}")));
@@ -119,13 +120,13 @@ fn forget(fleet: &Fleet, apps: &[String]) {
     fleet.kubectl("hub", &format!("delete ns {namespaces} --wait=true"));
 }
 
-/// With what Velero puts on objects that it restores.
+/// Adds the label that Velero puts on restored objects.
 fn labelled(manifests: &str) -> String {
     let label = "metadata: {labels: {velero.io/restore-name: r}, name:";
     manifests.replace("metadata: {name:", label)
 }
 
-/// Backup tools skip what is there already: the hub may have made a binding before its turn comes.
+/// Skips existing objects, as backup tools do. The hub may already have created a binding.
 fn create(fleet: &Fleet, manifests: &str) {
     if let Err(error) = fleet.try_kubectl("hub", "create -f -", Some(manifests)) {
         let mut lines = error.lines().filter(|line| line.starts_with("Error"));
@@ -139,7 +140,7 @@ fn create(fleet: &Fleet, manifests: &str) {
 struct Fixture {
     fleet: Fleet,
     apps: Vec<String>,
-    /// What was [`running`] after the set-up.
+    /// The result of [`running`] after the set-up.
     before: Vec<String>,
 }
 
@@ -176,7 +177,7 @@ fn what_nobody_touched_stays_as_it_is(fixture: &mut Fixture) {
     assert_eq!(running(&fixture.fleet, &fixture.apps), fixture.before);
 }
 
-/// First those of one placement, then the kind itself.
+/// Deletes the bindings of one placement first, and then their CRDs.
 fn bindings_deleted_by_mistake(Fixture { fleet, apps, .. }: &Fixture) {
     let first = &apps[0];
     let names = |fleet: &Fleet| fleet.get("hub", "crb", "{.items[*].metadata.uid}");
@@ -236,7 +237,7 @@ fn restored_in_any_order(Fixture { fleet, apps, .. }: &mut Fixture) {
                 _ => create(fleet, &labelled(&deployment(app, "i:1"))),
             }
         }
-        // The hub does all that it would do before the next objects come.
+        // Let the hub finish its work before the next objects are restored.
         drop(fleet.settled(|_| true));
     }
     for app in &*apps {

@@ -1,4 +1,4 @@
-//! What is placed and how it rolls, on a real fleet: large contents, budgets, labels, new kinds.
+//! Selection and rolling updates: large content, budgets, cluster labels and new kinds.
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
@@ -6,7 +6,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// A placement of the namespace of its name, with more fields of its spec.
+/// A placement of the namespace with the same name. `spec` continues its spec.
 fn placement(name: &str, spec: &str) -> String {
     format!(
         "
@@ -75,7 +75,7 @@ fn join_last_member(fleet: &Fleet) {
     }
 }
 
-/// A kind by its scope; the CRD, and one resource.
+/// The manifest of a CRD with this scope.
 fn kind(plural: &str, kind: &str, scope: &str) -> String {
     format!(
         "
@@ -106,7 +106,7 @@ fn kinds_that_the_hub_learns_of_later_are_placed(fleet: &Fleet) {
         crd("things"),
         crd("gauges")
     );
-    // Whether a custom resource is available can't be known; it counts as such after a while.
+    // The hub can't track this resource's availability, so it counts as available after this period.
     let strategy = "strategy: {rollingUpdate: {unavailablePeriodSeconds: 1}}";
     let manifest = placement("custom", strategy)
         .replace("name: custom}]", &format!("name: custom}}, {selectors}]"));
@@ -136,7 +136,7 @@ fn kinds_that_the_hub_learns_of_later_are_placed(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp custom --wait=false");
 }
 
-/// How many ConfigMaps of 200 KiB make the large content.
+/// The number of 200 KiB ConfigMaps in the large app.
 const PARTS_OF_BIG: usize = 7;
 
 fn big(number: usize, letter: char) -> String {
@@ -146,7 +146,7 @@ fn big(number: usize, letter: char) -> String {
     )
 }
 
-/// The snapshots of a group, by name, with a path of each.
+/// `NAME:VALUE` for each snapshot of an index, where the value is at `path`.
 fn group(fleet: &Fleet, index: &str, path: &str) -> Vec<String> {
     let what = format!(
         "crs -l kubernetes-fleet.io/parent-CRP=big,kubernetes-fleet.io/resource-index={index}"
@@ -175,7 +175,7 @@ fn letters(fleet: &Fleet, member: &str) -> String {
     fleet.get(member, "cm -n big", "{.items[*].data.letter}")
 }
 
-/// A master and its parts, with KubeFleet's labels and annotations.
+/// Asserts that an index has a master snapshot and its parts, with KubeFleet's labels and annotations.
 fn is_a_complete_group(fleet: &Fleet, index: &str) {
     let annotation = |key: &str| format!("{{.metadata.annotations.kubernetes-fleet\\.io/{key}}}");
     let names = group(fleet, index, "");
@@ -186,7 +186,7 @@ fn is_a_complete_group(fleet: &Fleet, index: &str) {
         .collect();
     expected.push(format!("big-{index}-snapshot:"));
     assert_eq!(names, expected);
-    // What only the master has, and what only the others have.
+    // Some labels and annotations are only on the master, and others only on the parts.
     let master = |value: &str| -> Vec<String> {
         let last = format!("big-{index}-snapshot:{value}");
         [&expected[..count - 1], &[last]].concat()
@@ -266,7 +266,7 @@ fn labels_of_members_decide(fleet: &Fleet) {
         is_on(fleet, "labels", "0", &["member-2", "member-3"])
     });
     assert_eq!(MEMBERS.map(phase), ["", "Active", "Active"]);
-    // Labels are looked at when something is scheduled; what is placed stays (IgnoredDuringExecution).
+    // Labels matter only for scheduling. Placed objects stay (IgnoredDuringExecution).
     fleet.kubectl("hub", "label cluster member-2 stage-");
     fleet.kubectl("hub", "label cluster member-1 stage=prod");
     eventually("it stays without the label", || {
@@ -283,7 +283,7 @@ fn labels_of_members_decide(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp labels --wait=false");
 }
 
-/// A version of the app; one whose pods fit nowhere never becomes available.
+/// A version of the app. With a node selector that matches no node, it never becomes available.
 fn app(version: u32, node: &str) -> String {
     format!(
         "
@@ -302,7 +302,7 @@ spec:
 
 const NOWHERE: &str = "no: where";
 
-/// Which members have that version.
+/// The members that run this version.
 fn with_version(fleet: &Fleet, version: u32) -> Vec<&'static str> {
     let image = "{.spec.template.spec.containers[0].image}";
     let has = |member: &&str| {
@@ -336,7 +336,7 @@ fn a_change_that_fails_stops_at_the_budget(fleet: &Fleet) {
     }
 }
 
-/// So many clusters have the new version, which is not available; the others the old one, which is.
+/// Asserts that `moved` clusters have the new, unavailable version, and that the others have the old, available one.
 fn is_stuck(fleet: &Fleet, old: u32, new: u32, moved: usize) {
     let each = |type_: &str, field: &str| {
         let path = format!(
@@ -384,7 +384,7 @@ fn is_stuck(fleet: &Fleet, old: u32, new: u32, moved: usize) {
     );
     assert_eq!(with_version(fleet, new).len(), moved);
     assert_eq!(with_version(fleet, old).len(), MEMBERS.len() - moved);
-    // Whatever the history limit says, a version that is in use stays.
+    // A snapshot that is in use stays, regardless of the history limit.
     let kept = fleet.get(
         "hub",
         "crs -l kubernetes-fleet.io/parent-CRP=roll",
@@ -393,7 +393,7 @@ fn is_stuck(fleet: &Fleet, old: u32, new: u32, moved: usize) {
     assert_eq!(kept, format!("roll-{old}-snapshot roll-{new}-snapshot"));
 }
 
-/// Of the binding to each member, by name: a path.
+/// The value at `path` in each binding, sorted by the bindings' names.
 fn bindings(fleet: &Fleet, path: &str) -> Vec<String> {
     let path = format!("{{range.items[*]}}{path},{{end}}");
     let of_roll = "crb -l kubernetes-fleet.io/parent-CRP=roll";
@@ -429,7 +429,7 @@ fn what_takes_too_long_is_told(fleet: &mut Fleet) {
         reasons.sort_unstable();
         reasons == [READY, SOON, SOON]
     });
-    // A hub that has just started begins with the clusters that answer first. These two come first from here on.
+    // After a restart, the hub begins with the clusters that respond first. Put those two first in all lists below.
     let mut order = [0, 1, 2];
     let reasons = available(fleet, "reason");
     order.sort_by_key(|member| reasons[*member] == READY);
@@ -450,7 +450,7 @@ fn what_takes_too_long_is_told(fleet: &mut Fleet) {
     eventually("so does the one that is back", || {
         reasons(fleet) == ["Timeout", "Timeout", READY]
     });
-    // What the user sees: what is wrong, and how long it was waited for.
+    // The message states the problem, and how long the hub has waited.
     let of_cluster = format!(
         "{{.status.placementStatuses[?(@.clusterName==\"{second}\")].conditions[?(@.type==\"Available\")]"
     );
@@ -486,7 +486,7 @@ fn what_takes_too_long_is_told(fleet: &mut Fleet) {
         reasons(fleet) == ["Timeout", "Timeout", READY]
     });
     assert_eq!(since(fleet), started);
-    // Both have failed, so that they cost nothing of the budget.
+    // Both clusters have failed, so updating them doesn't count against the budget.
     fleet.apply("hub", &app(version + 2, ""));
     eventually("the next version rolls everywhere", || {
         is_on(fleet, "roll", &(version + 2).to_string(), &MEMBERS)
@@ -502,7 +502,7 @@ fn a_placement_that_rolls_can_be_deleted(fleet: &Fleet) {
     fleet.apply("hub", &app(version + 1, NOWHERE));
     is_stuck(fleet, version, version + 1, 2);
     fleet.kubectl("hub", "delete crp roll --timeout=60s");
-    // With those that other tests deleted.
+    // This includes the placements that other scenarios have deleted.
     let names = "{.items[*].metadata.name}";
     eventually("no placement is left", || {
         fleet.get("hub", "crp", names).is_empty()

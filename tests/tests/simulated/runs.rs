@@ -1,4 +1,4 @@
-//! Staged update runs on a real fleet, with kubectl as a user has it.
+//! Staged update runs, operated with kubectl.
 
 mod back;
 mod begin;
@@ -11,7 +11,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// A placement of the namespace of its name that waits for update runs.
+/// A placement of the namespace with the same name. It waits for update runs.
 fn placement(name: &str) -> String {
     format!(
         "
@@ -71,7 +71,7 @@ fn of_run(fleet: &Fleet, run: &str, path: &str) -> String {
     fleet.get("hub", &format!("csur {run}"), path)
 }
 
-/// What runs on each member, and `-` where nothing does.
+/// The version on each member, or `-` if it has none.
 fn versions(fleet: &Fleet, name: &str) -> String {
     let of = |member: &&str| {
         let found = fleet.get(
@@ -88,7 +88,7 @@ fn versions(fleet: &Fleet, name: &str) -> String {
     MEMBERS.iter().map(of).collect::<Vec<_>>().join(" ")
 }
 
-/// Approves as a user of KubeFleet does.
+/// Approves a request by patching its status, as KubeFleet's users do.
 fn approve(fleet: &Fleet, request: &str) {
     approve_kind(fleet, "careq", request);
 }

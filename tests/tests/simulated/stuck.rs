@@ -1,4 +1,4 @@
-//! A stuck rollout says why, wherever people look.
+//! Statuses, commands, events, metrics and the dashboard all say why a rollout is stuck.
 
 mod demo;
 mod offline;
@@ -11,7 +11,7 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
-/// A hub that starts again need not wait for the Lease.
+/// A restarted hub doesn't have to wait for the Lease.
 const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 

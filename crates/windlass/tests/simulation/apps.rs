@@ -1,4 +1,4 @@
-//! What users place, and whether it stands as they want it.
+//! The apps that users place, and checks of their state.
 
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ impl Fault {
     }
 }
 
-/// Something that users have placed.
+/// An app that users have placed.
 #[derive(Clone, Debug)]
 pub struct App {
     pub name: String,
@@ -57,12 +57,12 @@ pub struct App {
     /// No cluster can pull the image of this version.
     pub is_broken: bool,
     pub fault: Option<Fault>,
-    /// Where it is wanted; none: on [`PICKED`] clusters, whichever.
+    /// The clusters that must have it. `None` means any [`PICKED`] clusters.
     pub clusters: Option<Vec<&'static str>>,
     pub policy: Value,
-    /// Update runs made for it; none: the hub rolls it out.
     /// Somebody has deleted its ConfigMap on the hub.
     pub is_incomplete: bool,
+    /// The number of its update runs so far. `None` if it uses a rolling update.
     pub runs: Option<u64>,
 }
 
@@ -79,19 +79,19 @@ pub fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
     apply(hub, &path_of("clusterresourceplacements", name), &placement);
 }
 
-/// The hub rolls out, and may make so many clusters unavailable.
+/// A rolling update with this `maxUnavailable`.
 pub fn rolling(unavailable: &Value) -> Value {
     json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": unavailable } })
 }
 
-/// The first member is a stage of its own; the others follow one by one, once somebody has approved that.
+/// Writes a strategy with two stages. The first member is one stage. After an approval, the others follow one by one.
 pub fn write_stages(fleet: &Fleet) {
     for (number, member) in MEMBERS.into_iter().enumerate() {
         let stage = if number == 0 { "first" } else { "rest" };
         let path = format!("/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/{member}");
         let labels = json!({ "metadata": { "labels": { "stage": stage } } });
         let type_ = "application/merge-patch+json";
-        // A cluster may be about to join yet.
+        // The cluster may not have joined yet, so ignore errors.
         ask(fleet.server(HUB), "PATCH", &path, type_, &labels);
     }
     let of = |stage: &str| json!({ "matchLabels": { "stage": stage } });
@@ -139,13 +139,13 @@ impl App {
         format!("{name}:{}", self.version)
     }
 
-    /// The placement, and for one that picks clusters a disruption budget.
+    /// Writes the placement, and a disruption budget if its type is PickN.
     pub fn write_placement(&self, fleet: &Fleet) {
         let mut strategy = match self.runs {
             Some(_) => json!({ "type": "External" }),
             None => rolling(&json!(1)),
         };
-        // Nobody edits the members, so no fault may make the hub take its own writes for drift.
+        // Nobody edits the members, so no fault may make the hub mistake its own writes for drift.
         if self.name == "app-2" {
             strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
         }
@@ -161,7 +161,7 @@ impl App {
         }
     }
 
-    /// Starts an update run, where the hub does not roll out by itself.
+    /// Starts an update run, if the app uses them.
     pub fn run(&mut self, fleet: &Fleet) {
         let Some(runs) = &mut self.runs else { return };
         *runs += 1;
@@ -172,7 +172,7 @@ impl App {
         fleet.apply(&path_of("clusterstagedupdateruns", &name), &run);
     }
 
-    /// Whether an update run of it is under way.
+    /// Whether one of the app's update runs is active.
     pub fn has_run(&self, fleet: &Fleet) -> bool {
         let runs = fleet
             .server(HUB)
@@ -186,13 +186,13 @@ impl App {
         })
     }
 
-    /// The members that have its present version.
+    /// The members that have the app's current version.
     pub fn members(&self, fleet: &Fleet) -> Vec<&'static str> {
         let has = |member: &&str| {
             ["configmaps", "deployments.apps"].iter().all(|resource| {
                 let objects = fleet.server(member).objects(resource);
                 objects.iter().any(|object| {
-                    // A cluster that has left keeps what it had, and that belongs to nobody.
+                    // A cluster that has left keeps its objects, but they have no owner.
                     let is_placed = object["metadata"]["ownerReferences"].is_array();
                     text(object, "/metadata/namespace") == self.name
                         && is_app(object)
@@ -204,7 +204,7 @@ impl App {
         MEMBERS.into_iter().filter(has).collect()
     }
 
-    /// What it still lacks.
+    /// Describes how the app differs from its desired state, if it does.
     pub fn lacks(&self, fleet: &Fleet) -> Option<String> {
         let (name, version) = (&self.name, self.version);
         let placements = "clusterresourceplacements.placement.kubernetes-fleet.io";

@@ -83,7 +83,7 @@ async fn pass(seconds: u64) {
     clock::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// The seconds until something holds.
+/// Waits for a condition, and returns how many seconds that took.
 async fn until(what: &str, holds: impl Fn() -> bool) -> u64 {
     for second in 0..120 {
         if holds() {

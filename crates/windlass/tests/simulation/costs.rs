@@ -31,7 +31,7 @@ struct Sent {
 }
 
 impl Sent {
-    /// Whether the hub sends this regularly, whatever happens.
+    /// Whether the hub sends this request periodically, even when it is idle.
     fn is_periodic(&self) -> bool {
         let parts = ["/leases", "/memberclusters", "/version"];
         parts.iter().any(|part| self.path.contains(part))
@@ -109,7 +109,7 @@ impl Fleet {
         std::mem::take(&mut *self.log.lock().unwrap())
     }
 
-    /// Changes the first app. Returns how long it takes until so many clusters have that version.
+    /// Changes the first app. Returns how long it takes until `clusters` clusters have that version.
     async fn roll_out(&self, version: u64, clusters: usize) -> Duration {
         let (begun, snapshot) = (clock::monotonic(), format!("app-1-{version}-snapshot"));
         write(&self.hub, "app-1", version);

@@ -21,10 +21,10 @@ pub const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const READY_AFTER: Duration = Duration::from_secs(3);
 /// An image that no cluster can pull, in any version.
 pub const MISSING: &str = "missing";
-/// More versions than users make.
+/// An upper bound on the number of an app's versions.
 const VERSIONS: u64 = 30;
 
-/// One thread, whose time passes when nothing else is left to do.
+/// A single-threaded runtime, whose clock advances when all tasks are idle.
 pub fn runtime() -> tokio::runtime::Runtime {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     builder.enable_time().start_paused(true).build().unwrap()
@@ -34,12 +34,12 @@ pub fn address(name: &str) -> String {
     format!("https://{name}.example")
 }
 
-/// When every simulation begins: in the past, so that hubs take no file on this machine for an old one.
+/// The start time of every simulation. It is in the past, so that no file on this machine looks old to a hub.
 pub fn epoch() -> Timestamp {
     "2020-01-01T00:00:00Z".parse().unwrap()
 }
 
-/// A fleet as it is when a simulation begins, and the kubeconfig of its hub.
+/// The initial state of a fleet, and the kubeconfig of its hub.
 pub struct Template {
     servers: BTreeMap<&'static str, Backup>,
     folder: PathBuf,
@@ -55,7 +55,7 @@ impl Drop for Template {
 #[derive(Clone)]
 pub struct Fleet(Arc<BTreeMap<&'static str, Server>>);
 
-/// Sends a request as an administrator, past all faults; the answer, and whether it was a refusal.
+/// Sends a request as an administrator, without injected faults. Returns whether it was rejected, and the response.
 pub fn ask(server: &Server, method: &str, path: &str, type_: &str, body: &Value) -> (bool, Value) {
     let body = if body.is_null() {
         String::new()
@@ -78,7 +78,7 @@ pub fn ask(server: &Server, method: &str, path: &str, type_: &str, body: &Value)
     (is_refused, answer)
 }
 
-/// Applies an object as a person does.
+/// Applies an object as a user would.
 pub fn apply(server: &Server, path: &str, object: &Value) {
     let path = format!("{path}?fieldManager=me&force=true");
     let type_ = "application/apply-patch+yaml";
@@ -96,11 +96,11 @@ pub fn new_folder() -> PathBuf {
 }
 
 impl Template {
-    /// Has the members join as anybody would.
+    /// Creates the servers, and joins the members with `windlass join`.
     pub fn new() -> Self {
         let folder = new_folder();
         let made = folder.clone();
-        // A thread of its own, as every simulation has.
+        // Like every simulation, this runs in its own thread.
         let servers = std::thread::spawn(move || runtime().block_on(join_all(&made)));
         Self {
             servers: servers.join().unwrap(),
@@ -161,7 +161,7 @@ fn new_server(name: &str, folder: &Path) -> Server {
     server
 }
 
-/// Joins a member as anybody would.
+/// Runs `windlass join` for a member.
 pub async fn join(name: &str, folder: &Path) {
     let path = |name: &str| folder.join(name).display().to_string();
     let (hub, member) = (path(HUB), path(name));
@@ -194,7 +194,7 @@ async fn join_all(folder: &Path) -> BTreeMap<&'static str, Backup> {
         });
         (address(name), wire)
     });
-    // No run has this seed. It would give its objects the UIDs of these.
+    // No simulation uses this seed. Otherwise its objects would get the same UIDs as these.
     simulated::begin(epoch(), u64::MAX, wires.collect());
     for name in MEMBERS {
         join(name, folder).await;
@@ -204,7 +204,7 @@ async fn join_all(folder: &Path) -> BTreeMap<&'static str, Backup> {
         .iter()
         .map(|(name, server)| (*name, server.backup()));
     let backups = backups.collect();
-    // What a process makes once is made here, so that the first seed runs as the later ones do.
+    // Trigger the process's one-time initialization here, so that the first seed runs like the later ones.
     let (process, options) = (Process::default(), play::options(&folder.join(HUB)));
     drop(process.run(windlass_hub::run(options, std::future::pending())));
     clock::sleep(Duration::from_secs(30)).await;
@@ -222,7 +222,7 @@ impl Fleet {
         self.0.iter().map(|(name, server)| (*name, server))
     }
 
-    /// Applies an object on the hub as a person does.
+    /// Applies an object on the hub as a user would.
     pub fn apply(&self, path: &str, object: &Value) {
         apply(self.server(HUB), path, object);
     }

@@ -1,5 +1,5 @@
-/* In place of the system's: the order of Rust's hash maps follows from it, and a simulation has to run the same way each
- * time. Every thread gets the same numbers. */
+/* Replaces the system's getrandom, and gives every thread the same bytes. The order of Rust's hash maps depends on
+ * them, and a simulation must replay identically. */
 #include <stddef.h>
 #include <string.h>
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-//! What holds at every moment, and what has to be true in the end (docs/design.md).
+//! The invariants that must hold after every write (docs/design.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use crate::apps::PICKED;
 use crate::fleet::{Fleet, HUB, MEMBERS};
 use crate::net::{Observer, Write};
 
-/// Where an app was seen, and which object of it.
+/// A cluster, and the `APP/RESOURCE` of an object on it.
 type Place = (&'static str, String);
 
 /// An object of an app on a cluster.
@@ -20,8 +20,8 @@ struct Seen {
     version: u64,
 }
 
-/// Whether a cluster has a version that the hub does not know, and nobody has accepted the hub's. The hub can't tell how
-/// that version fares, and the other clusters don't wait for somebody to decide.
+/// Whether a cluster keeps a version that the hub doesn't know, because nobody has accepted the hub's version. The hub
+/// can't tell whether that version is available, and the other clusters don't wait for the decision.
 fn keeps_its_version(fleet: &Fleet, app: &str, member: &str) -> bool {
     let hub = fleet.server(HUB);
     let bindings = hub.objects("clusterresourcebindings.placement.kubernetes-fleet.io");
@@ -41,50 +41,51 @@ fn keeps_its_version(fleet: &Fleet, app: &str, member: &str) -> bool {
 #[derive(Default)]
 struct State {
     seen: BTreeMap<Place, Seen>,
-    /// Apps that may go from some cluster, or come anew: somebody asked for it.
+    /// Apps that may be deleted or recreated on a cluster, because a user asked for it.
     free: BTreeSet<String>,
-    /// Apps that have been available on all their clusters, since their policy changed last; and whether they pick them.
+    /// Apps that have been available on all their clusters since their last policy change. The value says whether their
+    /// type is PickN.
     whole: BTreeMap<String, bool>,
-    /// Apps that may go from a cluster, since somebody evicts them.
+    /// Apps that may be removed from a cluster, because of an eviction.
     evicted: BTreeSet<(String, &'static str)>,
-    /// Apps that are rolled out in stages, and the version that the first stage had when the next one was approved.
+    /// For each staged app, the version that the first stage had when the next stage was approved.
     approved: BTreeMap<String, u64>,
-    /// What resource snapshots hold, by name: the version of each resource.
+    /// For each resource snapshot, by name, the version of each resource.
     snapshots: BTreeMap<String, Held>,
-    /// Snapshots that a cluster has got, but could not apply completely: its name and theirs.
+    /// Pairs of a cluster and a snapshot that it could apply only in part.
     partial: BTreeSet<(String, String)>,
-    /// The conditions of placements, by UID and type: the status, and since when.
+    /// The status and transition time of each placement's conditions, keyed by UID and type.
     conditions: BTreeMap<(String, String), (String, String)>,
     /// Apps whose ConfigMap somebody has deleted on the hub.
     incomplete: BTreeSet<String>,
-    /// UIDs of other people's objects, by the cluster and the app beside which they are.
+    /// The UIDs of foreign objects, keyed by cluster and by the app whose namespace they are in.
     strangers: BTreeMap<(&'static str, String), String>,
     broken: Option<String>,
 }
 
-/// Name of other people's objects.
+/// The name of foreign objects.
 pub const STRANGER: &str = "stranger";
 
-/// The resources that make an app. A snapshot may have a new version of one and an old one of the other, if the hub has yet
-/// to see that the other has changed.
+/// The resources of an app. A snapshot may have a new version of one and an old version of the other, if the hub hasn't
+/// seen both changes yet.
 const RESOURCES: [(&str, &str); 2] = [
     ("configmaps", "ConfigMap"),
     ("deployments.apps", "Deployment"),
 ];
 
-/// The version of each of these.
+/// The version of each of the [`RESOURCES`].
 type Held = [Option<u64>; 2];
 
-/// See the module.
+/// Checks the invariants after every write, and remembers the first violation.
 #[derive(Default)]
 pub struct Invariants(Mutex<State>);
 
-/// Whether an object is one of those that make an app.
+/// Whether an object is part of an app.
 pub fn is_app(object: &Value) -> bool {
     text(object, "/metadata/name") == "app"
 }
 
-/// Which version of its app an object is: the user counts them.
+/// The app version that an object belongs to.
 pub fn version(object: &Value) -> u64 {
     let image = object
         .pointer("/spec/template/spec/containers/0/image")
@@ -97,7 +98,7 @@ pub fn version(object: &Value) -> u64 {
     given.parse().unwrap_or_default()
 }
 
-/// A condition of a status: `True`, `False`, `Unknown` or nothing.
+/// The status of a condition: `True`, `False`, `Unknown`, or empty if it is missing.
 pub fn condition<'a>(status: &'a Value, type_: &str) -> &'a str {
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let mut found = conditions.filter(|condition| condition["type"] == type_);
@@ -106,7 +107,7 @@ pub fn condition<'a>(status: &'a Value, type_: &str) -> &'a str {
         .map_or("", |condition| text(condition, "/status"))
 }
 
-/// Whether a Deployment runs as its spec has it.
+/// Whether all replicas of a Deployment are updated and available.
 fn runs(deployment: &Value) -> bool {
     let number = |pointer: &str| {
         deployment
@@ -136,21 +137,21 @@ impl Invariants {
         self.0.lock()
     }
 
-    /// Somebody changes where an app is placed, or no longer wants it.
+    /// Records that a user has changed an app's policy, or deleted the app.
     pub fn release(&self, app: &str) {
         let mut state = self.state();
         state.free.insert(app.to_owned());
         state.whole.remove(app);
     }
 
-    /// The hub's API server is as it was before: names of snapshots may come to stand for something else.
+    /// Records a restore of the hub's API server. Snapshot names may now be reused for other content.
     pub fn restored(&self) {
         let mut state = self.state();
         state.snapshots.clear();
         state.conditions.clear();
     }
 
-    /// An app is available everywhere, and nobody evicts it.
+    /// Records that an app is available on all its clusters, and that no eviction is pending.
     pub fn is_whole(&self, app: &str, picks: bool) {
         let mut state = self.state();
         state.whole.insert(app.to_owned(), picks);
@@ -158,23 +159,24 @@ impl Invariants {
         state.evicted.retain(|(evicted, _)| evicted != app);
     }
 
-    /// Somebody makes clusters of an app unavailable, or may have: it gives up an update run, or deletes what clusters have.
+    /// Records that a user may have made an app's clusters unavailable, by superseding an update run or by deleting
+    /// objects.
     pub fn is_interrupted(&self, app: &str) {
         self.state().whole.remove(app);
     }
 
-    /// Somebody has deleted the ConfigMap of an app.
+    /// Records that a user has deleted an app's ConfigMap.
     pub fn may_lose_config(&self, app: &str) {
         self.state().incomplete.insert(app.to_owned());
     }
 
-    /// Somebody else has an object beside an app.
+    /// Records a foreign object in an app's namespace.
     pub fn add_stranger(&self, member: &'static str, app: &str, uid: &str) {
         let place = (member, app.to_owned());
         self.state().strangers.insert(place, uid.to_owned());
     }
 
-    /// Other people's objects beside apps that nobody wants any more. They may go from now on.
+    /// Stops tracking the foreign objects in the namespaces of unwanted apps, and returns them.
     pub fn take_strangers(
         &self,
         is_wanted: impl Fn(&str, &str) -> bool,
@@ -188,7 +190,7 @@ impl Invariants {
         go.into_keys().collect()
     }
 
-    /// A cluster is as it was before.
+    /// Forgets the foreign objects of a cluster that was restored.
     pub fn forget_strangers(&self, member: &str) {
         self.state().strangers.retain(|(of, _), _| *of != member);
     }
@@ -197,17 +199,17 @@ impl Invariants {
         self.state().evicted.insert((app.to_owned(), member));
     }
 
-    /// An app is rolled out in stages from the beginning.
+    /// Records that a new app is rolled out in stages.
     pub fn is_staged(&self, app: &str) {
         self.state().approved.insert(app.to_owned(), 0);
     }
 
-    /// The cluster of the first stage is away.
+    /// Records that the cluster of the first stage has left the fleet.
     pub fn leaves_out_first_stage(&self) {
         self.state().approved.clear();
     }
 
-    /// Somebody approves that an app goes from the first stage to the next one.
+    /// Records the approval of an app's second stage.
     pub fn approve(&self, fleet: &Fleet, app: &str) {
         let objects = ["configmaps", "deployments.apps"]
             .map(|resource| fleet.server(MEMBERS[0]).objects(resource))
@@ -223,14 +225,14 @@ impl Invariants {
         }
     }
 
-    /// The first thing that went wrong.
+    /// The first violation.
     pub fn broken(&self) -> Option<String> {
         self.state().broken.clone()
     }
 }
 
 impl Observer for Invariants {
-    /// Looks at everything there is.
+    /// Checks all invariants.
     fn written(&self, fleet: &Fleet, _: &Write<'_>) {
         let state = &mut *self.state();
         if state.broken.is_none() {
@@ -246,7 +248,7 @@ impl Observer for Invariants {
 }
 
 impl State {
-    /// Nothing on a member is deleted, made anew or downgraded unless somebody asked for it.
+    /// Nothing on a member is deleted, recreated or downgraded unless a user asked for it.
     fn nothing_is_lost(&mut self, fleet: &Fleet) -> Option<String> {
         let mut found = BTreeMap::new();
         for member in MEMBERS {
@@ -290,7 +292,7 @@ impl State {
         None
     }
 
-    /// Nobody else's object is touched.
+    /// The hub doesn't touch foreign objects.
     fn strangers_stay(&self, fleet: &Fleet) -> Option<String> {
         let lost = self.strangers.iter().find(|((member, app), uid)| {
             let objects = fleet.server(member).objects("configmaps");
@@ -340,8 +342,8 @@ impl State {
             })
     }
 
-    /// No version comes to the second stage before it was on the first one and somebody has approved it. A first stage
-    /// without a cluster is left out.
+    /// No version reaches the second stage before it has run on the first one and was approved. A first stage without
+    /// clusters is skipped.
     fn stages_are_in_order(&mut self, fleet: &Fleet) -> Option<String> {
         for ((member, what), seen) in &self.seen {
             let app = what.split('/').next().unwrap_or_default();
@@ -357,7 +359,7 @@ impl State {
                     seen.version
                 ));
             }
-            // The run that says so may be gone later.
+            // Remember this, because the run may be deleted later.
             *approved = seen.version;
         }
         None
@@ -407,7 +409,7 @@ impl State {
                     let seen = all.find(|((member, seen), _)| *member == cluster && *seen == what);
                     seen.map(|(_, seen)| seen.version)
                 });
-                // What is no longer wanted is deleted before the status says so.
+                // The hub deletes a removed object before the status shows that.
                 let claimed = match (self.incomplete.contains(app), claimed) {
                     (true, [_, deployment]) => [None, deployment],
                     (false, all) => all,
@@ -426,7 +428,7 @@ impl State {
         None
     }
 
-    /// No condition is about a generation that does not exist yet, and its time changes only with its status.
+    /// No condition observes a future generation, and its transition time changes only with its status.
     fn conditions_are_sound(&mut self, fleet: &Fleet) -> Option<String> {
         let known = std::mem::take(&mut self.conditions);
         let placements = "clusterresourceplacements.placement.kubernetes-fleet.io";
@@ -450,7 +452,7 @@ impl State {
         None
     }
 
-    /// What a resource snapshot holds; none: it is gone.
+    /// The versions in a resource snapshot. `None` if the snapshot is gone.
     fn snapshot(&mut self, fleet: &Fleet, name: &str) -> Option<Held> {
         if let Some(version) = self.snapshots.get(name) {
             return Some(*version);

@@ -1,5 +1,5 @@
-//! A hub and its clusters in one thread, with virtual time, over and over: each seed is another course of events, with
-//! other faults at other moments, and runs the same way every time. `docs/simulated-clusters.md` says how to use it.
+//! Deterministic simulation of a hub and its clusters, in one thread and with virtual time. Each seed produces other
+//! events and faults, and replays identically. `docs/simulated-clusters.md` says how to use it.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
@@ -33,9 +33,9 @@ use crate::fleet::Template;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Seeds of a run that nobody asks more of.
+/// The default number of seeds.
 const SEEDS: u64 = 30;
-/// A seed that needs most of what there is.
+/// A seed that exercises most of the code.
 const WARM_UP: u64 = 5011;
 
 fn number(variable: &str) -> Option<u64> {
@@ -50,7 +50,7 @@ thread_local! {
     static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// A hub survives a panic, and may be well again before anybody notices.
+/// Records panics, because a hub survives them and may recover before any check notices.
 fn note_panics() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -59,13 +59,13 @@ fn note_panics() {
     }));
 }
 
-/// A thread of its own for each seed: hash maps are ordered by how many a thread has made before.
+/// Runs each seed in its own thread, because the order of a hash map depends on how many maps the thread has created.
 fn run(seed: u64, template: &Arc<Template>, is_loud: bool) -> Result<u64, String> {
     let template = Arc::clone(template);
     alone(async move || play::play(&template, seed, is_loud).await)
 }
 
-/// Runs something in a thread of its own, with its own time.
+/// Runs a future in its own thread, with its own virtual time.
 fn alone<T, F>(what: impl FnOnce() -> F + Send + 'static) -> Result<T, String>
 where
     T: Send + 'static,
@@ -142,13 +142,13 @@ fn assert_no_failures(failures: &BTreeMap<u64, impl Display>) {
     );
 }
 
-/// `WINDLASS_SEED` replays one seed and says all that happens, `WINDLASS_SEEDS` runs so many, `WINDLASS_MINUTES` so long;
-/// `WINDLASS_FIRST_SEED` is where they begin.
+/// `WINDLASS_SEED` replays one seed and prints all events. `WINDLASS_SEEDS` sets the number of seeds,
+/// `WINDLASS_MINUTES` the duration, and `WINDLASS_FIRST_SEED` the first seed.
 #[test]
 fn every_course_of_events_ends_well() {
     note_panics();
     let template = Arc::new(Template::new());
-    // What a process makes once belongs to no seed: hash maps are ordered by how many their thread has made before.
+    // Trigger the process's one-time initialization first. Otherwise it would change the order of one seed's hash maps.
     run(WARM_UP, &template, false).unwrap();
     if let Some(seed) = number("WINDLASS_SEED") {
         run(seed, &template, true).unwrap();
@@ -166,7 +166,7 @@ fn every_course_of_events_ends_well() {
     );
 }
 
-/// `WINDLASS_CLUSTERS` and `WINDLASS_PLACEMENTS` say how many.
+/// `WINDLASS_CLUSTERS` and `WINDLASS_PLACEMENTS` set the fleet's size.
 #[test]
 #[ignore = "it is no test: hack/simulate --clusters N runs it"]
 fn a_large_fleet() {

@@ -1,4 +1,4 @@
-//! The network between the hubs and the API servers: it delays, loses and repeats, and hubs die on it.
+//! The network between the hubs and the API servers. It delays, drops and duplicates requests, and kills hubs.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -22,7 +22,7 @@ type Error = Box<dyn std::error::Error + Send + Sync>;
 /// The longest time that a request or an answer takes without a fault.
 const LATENCY: Duration = Duration::from_millis(5);
 
-/// True once in so many times.
+/// Returns true with a probability of 1 in `times`.
 pub fn once_in(random: &mut Random, times: u64) -> bool {
     random.below(times) == 0
 }
@@ -40,11 +40,11 @@ pub struct Write<'a> {
     pub sent: clock::Instant,
 }
 
-/// Checks a course of events while it runs.
+/// Checks a simulation while it runs.
 pub trait Observer: Send + Sync + 'static {
     fn written(&self, fleet: &Fleet, write: &Write<'_>);
 
-    /// A request to a server meets a fault that lasts so long.
+    /// Called when a request to a server hits a fault of this duration.
     fn disturbed(&self, _server: &'static str, _lasts: Duration) {}
 }
 
@@ -54,9 +54,9 @@ enum Fate {
     Arrives,
     Lost,
     Twice,
-    /// The answer does not come.
+    /// The request arrives, but the response is lost.
     Unanswered,
-    /// The process that sends it dies, before or after it has arrived.
+    /// The sending process crashes, before or after the request arrives.
     Dies {
         arrives: bool,
     },
@@ -64,20 +64,20 @@ enum Fate {
 
 struct State {
     random: Random,
-    /// Of how many requests one meets a fault; none: no more faults.
+    /// One in this many requests hits a fault. `None` disables faults.
     faults: Option<u64>,
-    /// At how many more writes a process dies.
+    /// The number of writes until a process crashes.
     dies_in: Option<u64>,
-    /// A server that the next process which asks it can't reach from then on.
+    /// The next process that sends a request to this server is cut off from it.
     parts_from: Option<&'static str>,
     apart: Option<(Process, &'static str)>,
-    /// Writes that are no heartbeat.
+    /// The number of writes, without heartbeats.
     writes: u64,
-    /// Hash of all that was sent so far.
+    /// A hash of all requests so far.
     course: u64,
 }
 
-/// An answer on its way. Watches last, and end when the network is cut.
+/// A response body in transit. A watch stays open until the network is cut.
 struct Cable {
     net: Arc<Net>,
     name: &'static str,
@@ -99,7 +99,7 @@ impl http_body::Body for Cable {
     }
 }
 
-/// See the module.
+/// The network of one simulation. Its faults depend only on the seed.
 pub struct Net {
     state: Mutex<State>,
     begun: clock::Instant,
@@ -107,7 +107,7 @@ pub struct Net {
     is_loud: bool,
 }
 
-/// Whether something is written again and again in a fleet at rest, and may be.
+/// Whether an idle fleet may write to this path regularly.
 fn is_heartbeat(path: &str) -> bool {
     let often = ["/leases/", "/events", "accessreviews", "/token"];
     often.iter().any(|part| path.contains(part))
@@ -137,7 +137,7 @@ impl Net {
         self.state.lock()
     }
 
-    /// From now on nothing is lost.
+    /// Stops injecting faults.
     pub fn heal(&self) {
         let mut state = self.state();
         (state.faults, state.dies_in) = (None, None);
@@ -145,7 +145,7 @@ impl Net {
         self.part(None);
     }
 
-    /// One process, and no other, is cut off from a server; none: no longer.
+    /// Cuts off a single process from a server. `None` ends the partition.
     pub fn part(&self, server: Option<&'static str>) {
         let mut state = self.state();
         (state.parts_from, state.apart) = (server, None);
@@ -163,7 +163,7 @@ impl Net {
         apart.is_some_and(|(who, from)| *from == server && who.is(&process))
     }
 
-    /// Has the process die that sends the write of that number from now on.
+    /// Kills the process that sends a write, after `writes` more writes have passed.
     pub fn kill_in(&self, writes: u64) {
         self.state().dies_in = Some(writes);
     }
@@ -172,12 +172,12 @@ impl Net {
         self.state().writes
     }
 
-    /// What tells this course of events from every other one.
+    /// A hash that identifies this sequence of requests.
     pub fn course(&self) -> u64 {
         self.state().course
     }
 
-    /// Prints what happens, for a person who replays a seed.
+    /// Prints an event when a seed is replayed.
     pub fn note(&self, text: impl FnOnce() -> String) {
         if self.is_loud {
             println!("{:>9.3} {}", self.begun.elapsed().as_secs_f64(), text());
@@ -216,7 +216,7 @@ impl Net {
         }
     }
 
-    /// What leads from the hubs to the servers.
+    /// The connections from the hubs to the servers.
     pub fn wires(
         self: &Arc<Self>,
         fleet: &Fleet,
@@ -296,7 +296,7 @@ impl Net {
         }
     }
 
-    /// If a request does not reach its server: what the log says, and the error that the hub gets.
+    /// For a request that doesn't reach its server, returns the text for the log and the error for the hub.
     fn loss(
         &self,
         name: &'static str,

@@ -1,4 +1,4 @@
-//! What administrators do now and then: restore a hub, build it anew, evict, approve, and decide about what clusters keep.
+//! Administrator actions: restoring or rebuilding a hub, evictions, approvals, and recovery decisions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use crate::invariants::condition;
 use crate::net::{once_in, one_of};
 use crate::play::Play;
 
-/// Nobody sets up an API server faster. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
+/// The minimum time to set up an API server. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
 const SETTING_UP: Duration = Duration::from_secs(5);
 const GROUP: &str = "placement.kubernetes-fleet.io";
-/// What a backup needs to hold, and what may be in it (docs/back-up-and-restore.md).
+/// The resources that a backup must contain (docs/back-up-and-restore.md). Those in `REST` are optional.
 const NEEDED: [&str; 3] = [
     "clusterresourceplacements",
     "clusterresourceplacementdisruptionbudgets",
@@ -31,7 +31,7 @@ const REST: [&str; 6] = [
     "clusterresourceplacementevictions",
 ];
 
-/// An object as a tool restores it that saves objects: as a new one, without its status.
+/// Returns an object as a backup tool restores it: as a new object, without its status.
 fn restored(object: &Value) -> Option<Value> {
     let mut object = object.clone();
     let metadata = object.get_mut("metadata")?.as_object_mut()?;
@@ -52,7 +52,7 @@ fn restored(object: &Value) -> Option<Value> {
 }
 
 impl Play {
-    /// The hub's API server is restored from a backup of etcd, and users apply what they want now.
+    /// Restores the hub's API server from an etcd backup. Users then apply their current manifests.
     pub async fn restore(&mut self) {
         let Some(saved) = self.saved.take() else {
             return;
@@ -66,14 +66,14 @@ impl Play {
         self.apply_again().await;
     }
 
-    /// Somebody makes backups of etcd.
+    /// Takes etcd backups of the hub and of one member.
     pub fn save(&mut self) {
         self.saved = Some(self.fleet.server(HUB).backup());
         let member = one_of(&mut self.random, &MEMBERS);
         self.saved_member = Some((member, self.fleet.server(member).backup()));
     }
 
-    /// A member's API server is restored: the hub has to bring the present versions again.
+    /// Restores a member's API server. The hub must then deliver the current versions again.
     pub async fn restore_member(&mut self) {
         let Some((member, saved)) = self.saved_member.take() else {
             return;
@@ -89,7 +89,7 @@ impl Play {
         self.replace(member, &saved).await;
     }
 
-    /// An API server is away for a while, and then another one.
+    /// Stops an API server, and starts it from a backup after a delay.
     pub async fn replace(&self, name: &str, backup: &Backup) {
         let server = self.fleet.server(name);
         server.set_up(false);
@@ -101,7 +101,7 @@ impl Play {
         server.set_up(true);
     }
 
-    /// The hub's API server is made anew, and its objects come back one by one.
+    /// Replaces the hub's API server with an empty one, and restores its objects one by one.
     pub async fn rebuild(&mut self) {
         let hub = self.fleet.server(HUB).clone();
         let mut all = self.backup();
@@ -131,7 +131,8 @@ impl Play {
         self.apply_again().await;
     }
 
-    /// The objects that users have made, with the collections that they belong to; with some luck those of the hub, too.
+    /// The objects that users have created, each with its collection path. Half of the time, this includes the hub's
+    /// own objects.
     fn backup(&mut self) -> Vec<(String, Value)> {
         let hub = self.fleet.server(HUB);
         let mut all = Vec::new();
@@ -167,7 +168,7 @@ impl Play {
         all
     }
 
-    /// Users apply what they want now, in any order.
+    /// Users apply their current manifests, in random order.
     async fn apply_again(&mut self) {
         let mut apps = self.apps.clone();
         while !apps.is_empty() {
@@ -195,7 +196,7 @@ impl Play {
         }
     }
 
-    /// Somebody wants an app off a cluster, if its budget allows that.
+    /// Evicts an app from a cluster, if its budget allows that.
     pub fn evict(&mut self) {
         let Some(app) = self.any() else { return };
         let app = self.apps[app].clone();
@@ -220,7 +221,7 @@ impl Play {
         );
     }
 
-    /// Evictions that a backup brings back may be carried out now.
+    /// Records the evictions that a restore has brought back, because the hub may execute them now.
     fn note_evictions(&self) {
         for eviction in self.evictions() {
             let spec = |field: &str| text(&eviction, &format!("/spec/{field}")).to_owned();
@@ -237,7 +238,7 @@ impl Play {
         self.fleet.server(HUB).objects(&evictions)
     }
 
-    /// Whether an app is being removed from a cluster, or may be: an eviction waits.
+    /// Whether an app is being removed from a cluster, or has a pending eviction.
     pub fn is_leaving(&self, app: &str) -> bool {
         let bindings = format!("clusterresourcebindings.{GROUP}");
         let goes = self
@@ -257,7 +258,7 @@ impl Play {
         })
     }
 
-    /// Somebody has looked at the first member, and lets update runs go on.
+    /// Approves all pending approval requests.
     pub fn approve(&mut self) {
         let requests = format!("clusterapprovalrequests.{GROUP}");
         for request in self.fleet.server(HUB).objects(&requests) {
@@ -279,7 +280,7 @@ impl Play {
         }
     }
 
-    /// Starts update runs for apps that lack something, and have none.
+    /// Starts an update run for each staged app that is not up to date and has no active run.
     pub fn run_again(&mut self) {
         for app in &mut self.apps {
             if app.runs.is_some() && !app.has_run(&self.fleet) && app.lacks(&self.fleet).is_some() {
@@ -289,8 +290,8 @@ impl Play {
         }
     }
 
-    /// After a restore, clusters may keep versions that the hub does not know. Its messages say what to do. Where only
-    /// update runs roll out, another run may have to bring the latest version first.
+    /// After a restore, clusters may keep versions that the hub doesn't know. This runs the command that the status
+    /// suggests. A staged app may first need another run.
     pub async fn recover(&mut self) {
         let keeps = |app: &App| {
             let command = format!("windlass recover {}", app.name);
@@ -307,7 +308,8 @@ impl Play {
         }
     }
 
-    /// A hub that was restored or made anew may have chosen other clusters. What is left on the others belongs to no placement.
+    /// Deletes orphans. A restored or rebuilt hub may have picked other clusters, and the objects on the previous ones
+    /// belong to no placement.
     pub async fn delete_orphans(&self) {
         if !self.is_replaced {
             return;
@@ -347,7 +349,8 @@ impl Play {
         self.delete_idle_bindings();
     }
 
-    /// Bindings that are restored without their placement, and whose cluster has nothing of it. `windlass orphans` lists them.
+    /// Deletes bindings that were restored without their placement, and whose cluster has none of its objects.
+    /// `windlass orphans` lists them.
     fn delete_idle_bindings(&self) {
         let hub = self.fleet.server(HUB);
         let placements = hub.objects(&format!("clusterresourceplacements.{GROUP}"));
@@ -368,7 +371,7 @@ impl Play {
         }
     }
 
-    /// Whether it succeeds.
+    /// Runs a command, and returns whether it succeeded.
     async fn windlass(&self, command: &str) -> bool {
         let kubeconfig = self.kubeconfig.display().to_string();
         let words: Vec<&str> = command

@@ -1,5 +1,4 @@
-//! What else happens in a fleet: other people's objects beside an app, single objects that are deleted, and clusters that
-//! leave for a while.
+//! More events: foreign objects in an app's namespace, deletions of single objects, and clusters that leave and rejoin.
 
 use serde_json::{Value, json};
 use windlass_sim::text;
@@ -13,7 +12,7 @@ use crate::play::Play;
 const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 const WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
 
-/// The app that a binding is of.
+/// The app that a binding belongs to.
 fn app_of(binding: &Value) -> &str {
     let app = &binding["metadata"]["labels"]["kubernetes-fleet.io/parent-CRP"];
     app.as_str().unwrap_or_default()
@@ -38,7 +37,7 @@ impl Play {
         }
     }
 
-    /// A Namespace that is to be deleted stays until nobody else has anything in it. The hub says so.
+    /// Deletes the foreign objects that block the deletion of a Namespace, as the hub's message asks.
     pub fn move_strangers(&self) {
         let bindings = self.fleet.server(HUB).objects(BINDINGS);
         let is_wanted = |member: &str, app: &str| {
@@ -56,7 +55,7 @@ impl Play {
         }
     }
 
-    /// What a cluster had when it left belongs to nobody. Somebody deletes it if the app was deleted meanwhile.
+    /// A cluster that leaves keeps its objects without an owner. This deletes them if their app was deleted meanwhile.
     pub fn delete_what_was_left(&self) {
         for member in MEMBERS {
             let server = self.fleet.server(member);
@@ -73,8 +72,8 @@ impl Play {
         }
     }
 
-    /// A hub that dies before it has recorded what a cluster got, and whose API server is then restored, takes that for the
-    /// version before.
+    /// Allows the removal of apps whose latest delivery is unrecorded. If the hub crashes before it records a delivery,
+    /// and its API server is then restored, it mistakes that delivery for the previous version.
     pub fn note_unrecorded(&self) {
         for binding in self.fleet.server(HUB).objects(BINDINGS) {
             let (app, cluster) = (app_of(&binding), text(&binding, "/spec/targetCluster"));
@@ -104,12 +103,12 @@ impl Play {
             .delete(&format!("/api/v1/namespaces/{name}/configmaps/app"));
     }
 
-    /// A cluster leaves the fleet, and joins again. What it has stays there.
+    /// A cluster leaves the fleet, and joins again. It keeps its objects.
     pub async fn leave(&mut self) {
         let member = one_of(&mut self.random, &MEMBERS);
         self.is_replaced = true;
         if member == MEMBERS[0] {
-            // Update runs go on without a first stage.
+            // Update runs continue without a first stage.
             self.invariants.leaves_out_first_stage();
         }
         for app in &self.apps {
@@ -123,7 +122,8 @@ impl Play {
         self.join_all().await;
     }
 
-    /// Has the clusters join that are not in the fleet, or whose status asks for it: a backup may have other credentials.
+    /// Joins the clusters that are not in the fleet, or whose status asks for it. A backup may have outdated
+    /// credentials.
     pub async fn join_all(&self) {
         let clusters = "memberclusters.cluster.kubernetes-fleet.io";
         let known = self.fleet.server(HUB).objects(clusters);
@@ -149,7 +149,7 @@ impl Play {
                 &kubeconfig,
             ];
             let mut done = windlass_cli::execute(&join).await;
-            // The hub was made anew while the cluster was leaving.
+            // The hub was rebuilt while the cluster was leaving.
             if done
                 .as_ref()
                 .is_err_and(|error| error.to_string().contains("--take-over"))

@@ -1,4 +1,4 @@
-//! A course of events: what users do, what fails meanwhile, and what has to have come of it in the end.
+//! One simulation: user actions, faults, and the checks of the end state.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,9 +16,9 @@ use crate::fleet::{Fleet, HUB, MEMBERS, Template, epoch};
 use crate::invariants::Invariants;
 use crate::net::{Net, once_in, one_of};
 
-/// How long things may take once nothing fails any more.
+/// How long the hub may take to converge after the faults stop.
 const PATIENCE: Duration = Duration::from_secs(1800);
-/// A fleet at rest writes nothing for so long.
+/// An idle fleet must write nothing for this long.
 const REST: Duration = Duration::from_secs(65);
 
 pub struct Play {
@@ -32,11 +32,11 @@ pub struct Play {
     pub kubeconfig: PathBuf,
     /// An earlier state of the hub's API server.
     pub saved: Option<Backup>,
-    /// And of a member's.
+    /// An earlier state of a member's API server.
     pub saved_member: Option<(&'static str, Backup)>,
     /// The state of the hub's API server before anybody placed something.
     pub empty: Backup,
-    /// Whether the hub was restored, or made anew from its objects.
+    /// Whether the hub was restored, or rebuilt from its objects.
     pub is_replaced: bool,
 }
 
@@ -94,7 +94,7 @@ impl Play {
         }
     }
 
-    /// Runs hubs one after the other, as whoever supervises a process does.
+    /// Restarts the hub whenever it ends, like a process supervisor.
     pub fn supervise(&self, number: u64) {
         let (net, options) = (Arc::clone(&self.net), options(&self.kubeconfig));
         drop(clock::spawn("supervisor", async move {
@@ -152,7 +152,7 @@ impl Play {
         }
     }
 
-    /// A server is gone for a while, or hangs, or one of the hubs can't reach it.
+    /// A server is down for a while, or hangs, or one of the hubs can't reach it.
     async fn cut(&mut self) {
         let name = one_of(&mut self.random, &[HUB, "member-1", "member-2", "member-3"]);
         if once_in(&mut self.random, 3) {
@@ -277,7 +277,7 @@ impl Play {
     fn choose(&mut self) {
         if let Some(place) = self.any() {
             let (policy, clusters) = self.policy();
-            // A placement keeps its type.
+            // A placement's type is immutable.
             if policy["placementType"] != self.apps[place].policy["placementType"] {
                 return;
             }
@@ -288,7 +288,7 @@ impl Play {
         }
     }
 
-    /// What is left of apps that nobody wants any more.
+    /// Describes a leftover of a deleted app, if there is one.
     fn leftovers(&self) -> Option<String> {
         let is_wanted = |app: &str| self.apps.iter().any(|wanted| wanted.name == app);
         for member in MEMBERS {
@@ -312,7 +312,7 @@ impl Play {
         })
     }
 
-    /// Nothing fails any more: all comes to rest, and is as users want it.
+    /// Stops all faults, and checks that the fleet reaches the desired state and becomes idle.
     pub async fn ending(&mut self) -> Result<(), String> {
         self.net.note(|| "nothing fails any more".to_owned());
         self.net.heal();
@@ -346,7 +346,7 @@ impl Play {
                 Some(_) => clock::sleep(Duration::from_secs(5)).await,
             }
         }
-        // Statuses may still be put right, and update runs end.
+        // The hub may still correct statuses, and finish update runs.
         clock::sleep(REST).await;
         let writes = self.net.writes();
         clock::sleep(REST).await;

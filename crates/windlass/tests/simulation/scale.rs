@@ -1,4 +1,4 @@
-//! What a large fleet costs: `hack/simulate --clusters N` prints a line for each thing that happens.
+//! Measures a large fleet. `hack/simulate --clusters N` prints a line for each step.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,17 +17,17 @@ use crate::invariants::condition;
 use crate::play::options;
 
 pub const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
-/// On how many clusters each app is.
+/// The number of clusters that each app is on.
 const EACH: usize = 100;
 /// How long anything may take, in virtual time.
 const PATIENCE: Duration = Duration::from_secs(24 * 3600);
 
-/// What the servers have had to do.
+/// The servers' request counts and busy time.
 #[derive(Default)]
 struct Load {
     hub: AtomicU64,
     members: AtomicU64,
-    /// Time that the servers have taken: the rest is the hub's.
+    /// The time spent in the servers. The rest counts as the hub's.
     busy: Mutex<Duration>,
 }
 
@@ -38,11 +38,11 @@ struct Bench {
     load: Arc<Load>,
     process: Process,
     begun: Instant,
-    /// Time that this program itself has taken.
+    /// The time spent in the benchmark's own checks.
     own: Duration,
 }
 
-/// Memory that this process has, in MiB.
+/// The resident memory of this process, in MiB.
 fn memory() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -57,7 +57,7 @@ fn wire(name: &str, server: &Server, load: &Arc<Load>) -> Wire {
         Box::pin(async move {
             let count = if is_hub { &load.hub } else { &load.members };
             count.fetch_add(1, Ordering::Relaxed);
-            // It is never interrupted: there is one thread, and the server answers at once.
+            // This is never interrupted, because there is one thread and the server responds at once.
             let begun = now();
             let answer = server.exchange(request).await;
             *load.busy.lock().unwrap() += begun.elapsed();
@@ -66,7 +66,7 @@ fn wire(name: &str, server: &Server, load: &Arc<Load>) -> Wire {
     })
 }
 
-/// Real time: the clock of the simulation does not say what work costs.
+/// The real time. The simulated clock doesn't measure CPU time.
 fn now() -> Instant {
     #[allow(clippy::disallowed_methods, reason = "this measures the machine")]
     Instant::now()
@@ -100,7 +100,7 @@ impl Bench {
         let load = Arc::new(Load::default());
         let (folder, hub, members) =
             joined(clusters, |name, server| wire(name, server, &load)).await;
-        // Joining was this program's own work so far.
+        // Don't count the joins, which are the benchmark's own work.
         *load.busy.lock().unwrap() = Duration::ZERO;
         load.hub.store(0, Ordering::Relaxed);
         load.members.store(0, Ordering::Relaxed);
@@ -115,13 +115,13 @@ impl Bench {
         }
     }
 
-    /// Waits until something is true of the hub's objects, and says what it took.
+    /// Waits for a condition on the hub's objects, and prints the cost.
     async fn until(&mut self, what: &str, is_done: impl Fn(&Server) -> bool) {
         let (started, patience) = (clock::monotonic(), clock::monotonic() + PATIENCE);
         loop {
             let looked = now();
             let done = is_done(&self.hub);
-            // Nothing else is left to do at this moment: every watch has told all there is.
+            // All tasks are idle now, so every watch has delivered its events.
             self.members
                 .iter()
                 .chain([&self.hub])
@@ -183,7 +183,7 @@ pub fn is_available(placement: &Value, index: &str) -> bool {
         && condition(&placement["status"], "ClusterResourcePlacementAvailable") == "True"
 }
 
-/// Runs it with so many clusters and placements.
+/// Runs the benchmark.
 pub fn run(clusters: usize, placements: usize) {
     runtime().block_on(async {
         println!(

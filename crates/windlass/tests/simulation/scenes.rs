@@ -1,4 +1,4 @@
-//! Courses of events that went wrong once, step by step.
+//! Regression tests, which replay past failures step by step.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     panic!("{what}: in vain");
 }
 
-/// An app on all members, and a hub; nothing fails.
+/// Sets up a hub and an app for all members, without faults.
 fn begin(template: &Template) -> Play {
     let mut play = Play::new(template, 1, std::env::var_os("WINDLASS_LOUD").is_some());
     play.net.heal();
@@ -47,7 +47,7 @@ fn write(play: &Play) {
     play.apps[0].write_placement(&play.fleet);
 }
 
-/// The status showed the index of a version that no cluster got.
+/// The status used to show the index of a version that no cluster got.
 #[test]
 fn a_version_that_can_not_be_built_is_on_no_cluster() {
     let template = Arc::new(Template::new());
@@ -72,7 +72,7 @@ fn a_version_that_can_not_be_built_is_on_no_cluster() {
     }
 }
 
-/// The restored claim has the signature of an earlier process of the hub. The hub took that for a copy of itself.
+/// The restored claim has the signature of an earlier hub process. The hub used to mistake that for a copy of itself.
 #[test]
 fn a_cluster_that_is_restored_is_no_other_hubs() {
     let template = Arc::new(Template::new());
@@ -81,7 +81,7 @@ fn a_cluster_that_is_restored_is_no_other_hubs() {
         write(&play);
         until("all have it", || play.apps[0].lacks(&play.fleet).is_none()).await;
         let saved = play.fleet.server("member-2").backup();
-        // The next process signs.
+        // Kill the hub, so that the next process signs the claim.
         play.net.kill_in(0);
         for version in 2..4 {
             play.apps[0].version = version;
@@ -100,8 +100,8 @@ fn a_cluster_that_is_restored_is_no_other_hubs() {
     assert_eq!(played, Ok(()));
 }
 
-/// The restored bindings say that two clusters are available, and nothing of the third one. The hub took it for the only one
-/// that is on its way, and changed it while another one was unavailable.
+/// The restored bindings say that two clusters are available, and nothing about the third. The hub used to assume that
+/// only the third was in progress, and updated it while another one was unavailable.
 #[test]
 fn a_hub_that_is_restored_during_a_rollout_asks_the_clusters_first() {
     let template = Arc::new(Template::new());

@@ -1,4 +1,4 @@
-//! What users do: mend, ask, suspend, change, delete.
+//! User actions on repositories: fix, sync, suspend, change and delete.
 
 use serde_json::{Value, json};
 use windlass_status::kstatus::Status;
@@ -19,7 +19,7 @@ fn index(charts: &[&str]) -> Reply {
     Reply::text(&text)
 }
 
-/// A repository that was never read and one that was, both stalled: conditions go from the real object.
+/// Of the two stalled repositories, one was never fetched and one was. Both must lose their stale conditions.
 pub fn a_repository_is_mended(bed: &Bed) {
     for name in ["fresh-404", "latched-401"] {
         let before = conditions_of(&bed.object(name));
@@ -43,7 +43,7 @@ pub fn a_request_is_one_attempt(bed: &Bed) {
     bed.sync("classic", "monday");
     let object = bed.stands("classic", HEALTHY, Status::Current);
     assert_eq!(bed.asked("/charts"), asked + 1);
-    // The same request again, and a change of something else, are no new one.
+    // Repeating the request, or changing something else, doesn't cause another sync.
     bed.ask("classic", "monday");
     bed.fleet.kubectl("hub", "label addonrepo classic team=web");
     bed.sync("some", "monday");
@@ -60,13 +60,13 @@ pub fn a_suspended_repository_is_left_alone(bed: &Bed) {
     let suspended = "Ready=True/Suspended Synced=True/Success";
     bed.stands("some", suspended, Status::Current);
     bed.ask("some", "in-vain");
-    // Something else that is done in the meantime shows that the queue has come by.
+    // Sync another repository, to be sure that the hub has worked through its queue.
     bed.sync("classic", "wednesday");
     let object = bed.stands("some", suspended, Status::Current);
     assert_ne!(object["status"]["lastHandledSyncRequest"], "in-vain");
     assert_eq!(bed.asked("/charts"), asked + 1);
     assert_eq!(bed.offers("some"), ["web: 2.0.0-rc.1 1.10.0 (3 more)"]);
-    // Never read, and not to be read.
+    // A repository that is suspended from the start is never fetched.
     let url = format!("{}/charts", bed.web.url());
     bed.repository("asleep", &format!("{{url: '{url}', suspend: true}}"));
     let unread = "Ready=Unknown/AwaitingInitialSync Reconciling=True/Suspended";
@@ -87,7 +87,7 @@ pub fn a_change_of_the_spec_is_acted_on_at_once(bed: &Bed) {
     bed.web.reply("/one/index.yaml", index(&["a", "b"]));
     bed.web.reply("/two/index.yaml", index(&["b", "c"]));
     let spec = |path: &str| format!("{{url: '{}{path}'}}", bed.web.url());
-    // From what is not there to what is: nothing of the stall stays.
+    // Changing a missing URL to a valid one clears the Stalled condition.
     bed.repository("moves", &spec("/nowhere"));
     let missing = "Ready=False/SourceNotFound Synced=False/SyncFailed Stalled=True/SourceNotFound";
     bed.stands("moves", missing, Status::Failed);
@@ -108,7 +108,7 @@ pub fn a_change_of_the_spec_is_acted_on_at_once(bed: &Bed) {
         bed.offers("moves") == ["b: 1.0.0", "c: 1.0.0"]
     });
     assert_eq!(of_b(bed), before, "what both offer is not made anew");
-    // What was read elsewhere is no evidence that this can be.
+    // A successful fetch from the old URL doesn't make the new one Ready.
     bed.web.reply("/three/index.yaml", Reply::status(503));
     bed.repository("moves", &spec("/three"));
     let unread = "Ready=Unknown/AwaitingInitialSync Synced=False/SyncFailed Reconciling=True/ProgressingWithRetry";
@@ -118,7 +118,7 @@ pub fn a_change_of_the_spec_is_acted_on_at_once(bed: &Bed) {
         ["b: 1.0.0", "c: 1.0.0"],
         "nothing is pruned"
     );
-    // From one kind to the other.
+    // Switch between a classic repository and a registry.
     let registry = Registry::start("addon-repositories", Auth::Open, None);
     let archive = bed.helm.pack("pushed", &Chart::new("d", "0.1.0"));
     registry.push(&bed.helm, &archive, "team", None);
@@ -164,7 +164,7 @@ pub fn what_goes_upstream_goes_here_unless_it_is_used(bed: &Bed) {
     assert_eq!(kept["versions"][0]["unavailable"], "RemovedFromRepository");
     let object = bed.stands("upstream", HEALTHY, Status::Current);
     assert_eq!(object["status"]["chartCount"], 1, "what it offers itself");
-    // It is back; and one that really offers nothing any more is believed.
+    // The chart returns. Later, a valid but empty index removes all charts.
     bed.web.reply("/upstream/index.yaml", index(&["kept"]));
     bed.sync("upstream", "back");
     assert_eq!(bed.offers("upstream"), ["kept: 1.0.0"]);
@@ -183,10 +183,10 @@ pub fn what_goes_upstream_goes_here_unless_it_is_used(bed: &Bed) {
     eventually("nothing is left", || bed.charts("upstream").is_empty());
 }
 
-/// A catalogue that can't be written is no fault of the repository, and never looks well.
+/// The verbs for read-only access.
 const READ: [&str; 3] = ["get", "list", "watch"];
 
-/// What the hub may do to these from now on.
+/// Sets the verbs that the hub may use on a resource.
 fn may(bed: &Bed, resource: &str, verbs: &[&str]) {
     let text = bed.fleet.get("hub", "clusterrole windlass-hub-write", "{}");
     let mut role: Value = serde_json::from_str(&text).unwrap();
@@ -202,7 +202,7 @@ fn may(bed: &Bed, resource: &str, verbs: &[&str]) {
         .fleet
         .try_kubectl("hub", "replace -f -", Some(&role.to_string()));
     done.unwrap();
-    // The API server takes note of it by and by.
+    // The API server picks up the change with a delay.
     let (kind, part) = resource.split_once('/').unwrap_or((resource, ""));
     let can = format!(
         "auth can-i update {kind} --subresource={part} --as=system:serviceaccount:fleet-system:windlass"
@@ -212,7 +212,7 @@ fn may(bed: &Bed, resource: &str, verbs: &[&str]) {
     });
 }
 
-/// What is wished for is had, whatever goes wrong on the way.
+/// The hub must not forget to restore a deleted AddonChart, even if the fetch and the status write both fail.
 pub fn a_wish_outlives_what_nobody_could_write_down(bed: &Bed) {
     bed.web.reply("/wished/index.yaml", index(&["a"]));
     bed.repository("wished", &format!("{{url: '{}/wished'}}", bed.web.url()));
@@ -256,13 +256,13 @@ pub fn a_catalogue_that_can_not_be_written_is_said_so(bed: &Bed) {
     may(bed, "addoncharts", &all);
 }
 
-/// Half a minute later, by itself.
+/// The hub retries by itself after 30 s.
 pub fn what_could_not_be_written_is_written(bed: &Bed) {
     bed.stands("unwritten", HEALTHY, Status::Current);
     assert_eq!(bed.offers("unwritten"), ["a: 1.0.0", "b: 1.0.0"]);
 }
 
-/// A healthy one, a stalled one and one that retries.
+/// Deletes a healthy repository, a stalled one, and one that is retrying.
 pub fn what_is_deleted_goes(bed: &Bed) {
     assert!(!bed.charts("latched-500").is_empty() && !bed.charts("classic").is_empty());
     for name in ["classic", "latched-500", "fresh-403"] {

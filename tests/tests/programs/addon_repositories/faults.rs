@@ -1,5 +1,5 @@
-//! What a server can do wrong, what that is called, and when it is asked again: once to a repository that was
-//! never read, and once to one that was.
+//! Server faults, the reason that the hub reports for each, and when it retries. Each fault is tested on a repository
+//! that was never fetched, and on one that was.
 
 use serde_json::Value;
 use windlass_status::kstatus::Status;
@@ -8,7 +8,7 @@ use windlass_tests::eventually;
 
 use super::{Bed, HEALTHY, IN_URL, PASSWORD, WRONG_PASSWORD, message, secret, time};
 
-/// Who may read the guarded repository.
+/// The user name for the repository that requires a password.
 pub const USER: &str = "quartermaster";
 
 /// An index of one chart.
@@ -18,13 +18,13 @@ entries:
   - {apiVersion: v2, name: web, version: 1.0.0, urls: [web-1.0.0.tgz]}
 ";
 
-/// What is expected of a fault.
+/// How the hub must classify a fault.
 #[derive(Clone, Copy)]
 enum Class {
-    /// Somebody has to mend something: asked again after an hour.
+    /// A user has to fix something. The hub retries after an hour.
     Terminal(&'static str),
-    /// It may pass: asked again after so many minutes, up to a tenth more, and unless the server has said
-    /// when, also up to a tenth less.
+    /// The fault may be temporary. The hub retries after this many minutes, with a jitter of 10 %. If the server sent
+    /// `Retry-After`, the hub never retries earlier.
     Transient(f64, Said),
 }
 
@@ -42,9 +42,9 @@ struct Row {
     name: &'static str,
     reply: Reply,
     class: Class,
-    /// What the message says.
+    /// A part of the expected message.
     words: &'static str,
-    /// Another url than that of the reply.
+    /// A URL to use instead of the test's web server.
     url: Option<String>,
 }
 
@@ -70,7 +70,7 @@ fn moved(to: &str) -> Reply {
     Reply::With(302, vec![("location", to.to_owned())], Vec::new())
 }
 
-/// Aliases that would be a thousand million entries.
+/// YAML aliases that would expand to a billion entries.
 fn bomb() -> Reply {
     let mut text = "apiVersion: v1\na0: &a0 [x,x,x,x,x,x,x,x,x,x]\n".to_owned();
     for level in 1..10 {
@@ -168,7 +168,7 @@ fn answers() -> Vec<Row> {
             refused,
             "link-local",
         ),
-        // Who is sent on with credentials shows them to nobody.
+        // Credentials in the target of a redirect must not appear anywhere.
         row(
             "told",
             moved(&format!("http://ada:{IN_URL}@127.0.0.1:1/?t={IN_URL}")),
@@ -231,7 +231,7 @@ pub fn every_fault_is_called_by_its_name(bed: &Bed) {
         bed.web.reply(&fresh, row.reply.clone());
         for folder in ["latched", "fresh"] {
             let url = format!("{}/{folder}/{}", bed.web.url(), row.name);
-            // Only what is slow has to end soon.
+            // Only the slow server needs a short timeout.
             let timeout = if row.name == "slow" { "2s" } else { "20s" };
             let spec = format!("{{url: '{url}', timeout: {timeout}}}");
             manifests.push(super::repository(&format!("{folder}-{}", row.name), &spec));
@@ -266,8 +266,7 @@ pub fn every_fault_is_called_by_its_name(bed: &Bed) {
         is_called_by_its_name(bed, row);
     }
     who_may_not_read_is_told_so(bed);
-    // They would be read again in the middle of what counts requests; but for what is mended, deleted and handed
-    // to another leader later.
+    // Retries would disturb the scenarios that count requests. Keep only the repositories that later scenarios need.
     let fresh = answers
         .iter()
         .chain(&servers)
@@ -323,7 +322,7 @@ fn is_called_by_its_name(bed: &Bed, row: &Row) {
     );
 }
 
-/// In how many minutes that is.
+/// Checks the time of the next sync, and returns the delay in minutes.
 fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
     let status = &object["status"];
     let synced = super::condition(object, "Synced");
@@ -338,7 +337,7 @@ fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
         Transient(usual, Said::When) => (1, usual, 1.0),
     };
     assert_eq!(status["consecutiveFetchFailures"], failures, "{}", row.name);
-    // Whole seconds are stored.
+    // Timestamps are stored in whole seconds.
     let (least, most) = (usual * least - 0.02, usual * 1.1 + 0.02);
     assert!(
         (least..=most).contains(&minutes),
@@ -348,7 +347,7 @@ fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
     minutes
 }
 
-/// Basic authentication of a classic repository, and an event for each turn.
+/// Basic authentication for a classic repository. Failure and recovery each emit an event.
 fn who_may_not_read_is_told_so(bed: &Bed) {
     let reply = Reply::Guarded(basic(USER, PASSWORD), Box::new(Reply::text(INDEX)));
     bed.web.reply("/guarded/index.yaml", reply);

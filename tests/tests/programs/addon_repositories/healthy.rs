@@ -1,4 +1,4 @@
-//! A classic repository as real Helm makes it.
+//! A classic repository that the real Helm has created.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -9,7 +9,7 @@ use windlass_tests::eventually;
 
 use super::{Bed, HEALTHY, text_of};
 
-/// What is no version, and no chart's name, among what Helm has written.
+/// Entries with an invalid chart name and an invalid version, to add to Helm's index.
 const BAD_ENTRIES: &str = "entries:
   ../escape:
   - {apiVersion: v2, name: ../escape, version: 1.0.0, urls: [x.tgz]}
@@ -147,6 +147,6 @@ fn only_what_is_asked_for_is_kept(bed: &Bed) {
     );
     bed.stands("some", HEALTHY, Status::Current);
     assert_eq!(bed.offers("some"), ["web: 2.0.0-rc.1 1.10.0 (3 more)"]);
-    // Nothing of the other one is touched.
+    // The other repository is unaffected.
     assert_eq!(bed.offers("classic").len(), 3);
 }

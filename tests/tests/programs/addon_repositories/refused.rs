@@ -1,4 +1,4 @@
-//! What the API server refuses, and what passes it and can't work all the same.
+//! Repositories that the API server rejects, and those that it accepts although they can't work.
 
 use windlass_status::kstatus::Status;
 
@@ -59,7 +59,7 @@ pub fn what_can_not_work_is_refused(bed: &Bed) {
         let said = said.unwrap_err();
         assert!(said.contains(words), "{spec}: {said}");
     }
-    // What no pattern finds.
+    // The schema's patterns don't catch these URLs.
     for (name, url, words) in [
         ("no-host", "https://[::1", "url is not valid"),
         ("no-chart", "oci://registry.example.com", "names no chart"),

@@ -7,7 +7,7 @@ use windlass_tests::eventually;
 
 use super::{Bed, HEALTHY, WRONG_PASSWORD, message, secret, text_of};
 
-/// Versions of the chart `web` that are pushed: more than a reading watches.
+/// The number of pushed versions of `web`. It is more than the hub rechecks in each sync.
 const VERSIONS: usize = 30;
 
 const REFUSED: &str =
@@ -49,7 +49,7 @@ fn credentials(bed: &Bed, password: &str) {
 pub fn a_registry_is_read(bed: &mut Bed) {
     let registry = filled(&bed.helm);
     let url = format!("oci://{}/team/charts", registry.host());
-    // Whoever has no credentials is told that they may be wanted.
+    // Without credentials, the message suggests `spec.secretRef`.
     bed.repository("anonymous", &format!("{{url: '{url}/web'}}"));
     let object = bed.stands("anonymous", REFUSED, Status::Failed);
     assert!(
@@ -68,7 +68,7 @@ pub fn a_registry_is_read(bed: &mut Bed) {
         "{said}"
     );
 
-    // From here on, nobody touches the repository.
+    // From here on, only the Secret changes.
     let generation = object["metadata"]["generation"].clone();
     credentials(bed, WRONG_PASSWORD);
     let object = bed.stands("registry", REFUSED, Status::Failed);
@@ -127,7 +127,7 @@ fn one_chart_that_is_not_there(bed: &Bed, url: &str) {
     );
 }
 
-/// The same versions of the same chart, first in a classic repository.
+/// A classic repository and the registry have the same versions of a chart, with different digests.
 fn what_another_place_says_is_forgotten(bed: &Bed, url: &str) {
     let mut index = "apiVersion: v1\nentries:\n  web:\n".to_owned();
     for number in 0..VERSIONS {
@@ -164,7 +164,7 @@ pub fn a_registry_with_tls_is_read(bed: &Bed) {
     registry.push(&bed.helm, &archive, "team", Some(&tls));
     let url = format!("oci://{}/team/web", registry.host());
     let spec = |more: &str| format!("{{url: '{url}', plainHTTP: false{more}}}");
-    // Without the authority, with one that is none, with another one, and with the right one.
+    // Try no CA certificate, an invalid one and the right one, and then skip verification.
     bed.repository("distrusted", &spec(""));
     let passing = "Ready=Unknown/AwaitingInitialSync Synced=False/SyncFailed Reconciling=True/ProgressingWithRetry";
     let object = bed.stands("distrusted", passing, Status::InProgress);

@@ -1,4 +1,4 @@
-//! When a server is asked: never but on its day, whoever leads, and at the end by itself.
+//! When the hub contacts a server: only when a sync is due, also after a leader change. It recovers without help.
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_cluster::clock;
@@ -9,7 +9,7 @@ use windlass_tests::eventually;
 use super::faults::INDEX;
 use super::{Bed, HEALTHY, LOUD, conditions_of, message, text_of};
 
-/// Repositories are read every second; what waits already waits on.
+/// Shortens the interval to one second. Syncs that are already scheduled keep their time.
 const COMPRESSED: (&str, &str) = ("WINDLASS_ADDON_INTERVAL", "1");
 
 pub fn at_rest_nothing_is_written(bed: &Bed) {
@@ -36,12 +36,13 @@ pub fn another_leader_asks_for_nothing(bed: &mut Bed) {
 }
 
 pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
-    // A server that says when is asked once in an attempt. That is sooner than the schedule, which holds.
+    // With `Retry-After`, the hub sends only one request per attempt. The header's delay is shorter than the backoff,
+    // so the backoff applies.
     let fails =
         |status: u16| Reply::With(status, vec![("retry-after", "0".to_owned())], Vec::new());
     bed.web.reply("/failing/index.yaml", fails(500));
     bed.repository("failing", &format!("{{url: '{}/failing'}}", bed.web.url()));
-    // When the next attempt is due after so many failures, as the status says.
+    // Waits for `count` failures, and returns the time of the next attempt from the status.
     let failures = |bed: &Bed, count: u64| {
         let mut due = None;
         eventually("it fails", || {
@@ -52,8 +53,8 @@ pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
         due.unwrap().parse::<Timestamp>().unwrap()
     };
     let after_four = failures(bed, 4);
-    // The next one is seconds away, and another repository is being read. A process that dies now leaves both to
-    // another one.
+    // Kill the hub while a retry is seconds away and another repository is being fetched. The next process must handle
+    // both.
     bed.web
         .reply("/hangs/index.yaml", Reply::Stuck(INDEX.into()));
     bed.repository("hangs", &format!("{{url: '{}/hangs'}}", bed.web.url()));
@@ -91,7 +92,7 @@ pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
     bed.fleet.kubectl("hub", "delete addonrepo failing");
 }
 
-/// While a server says that nothing has changed.
+/// The hub restores an edited AddonChart even while the server responds with 304.
 fn what_somebody_changes_is_restored(bed: &Bed) {
     bed.web.reply("/often/index.yaml", Reply::text(INDEX));
     bed.repository("often", &format!("{{url: '{}/often'}}", bed.web.url()));
@@ -131,7 +132,7 @@ fn what_somebody_changes_is_restored(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete addonrepo often");
 }
 
-/// Also what is not looked at in each reading of a registry.
+/// This includes old versions, which the hub doesn't recheck in each sync.
 pub fn what_somebody_changes_of_a_registry_is_restored(bed: &Bed) {
     let versions = || bed.charts("registry").pop().unwrap_or_default()["spec"]["versions"].clone();
     let synced = || bed.object("registry")["status"]["lastSuccessfulSyncTime"].clone();

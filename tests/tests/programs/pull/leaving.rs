@@ -1,11 +1,11 @@
-//! Clusters whose agents don't do what they are told.
+//! Clusters whose agents are dead, or refuse to leave.
 
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
 use super::{APP, Bed, PLACEMENT, cluster, entry, is_available_at};
 
-/// As somebody has made it, with another role.
+/// An existing RoleBinding for the agent, with the wrong role.
 const OTHER_ROLE: &str = r"
 apiVersion: v1
 kind: Namespace
@@ -56,8 +56,8 @@ fn set_up() -> Bed {
     Bed { agents, fleet }
 }
 
-/// Neither are they taken for silence, nor for heartbeats to come. The harness calls a cluster unhealthy
-/// after ten seconds.
+/// A skewed timestamp must neither look like silence nor hide it. In the suites, a cluster is unhealthy after ten
+/// seconds.
 fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
     let clusters = ["ahead", "behind"];
     for (name, hours) in clusters.iter().zip([5, -5]) {
@@ -77,7 +77,7 @@ fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
                 && entry(fleet, name, "conditions[?(@.type==\"Applied\")].status") == "True"
         })
     });
-    // Longer than one may be silent.
+    // This is longer than the threshold for silence.
     agents.beat_for(std::time::Duration::from_secs(13), &clusters, |name| {
         assert_eq!(healthy(name), "True", "{name}");
     });
@@ -100,7 +100,7 @@ fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
     }
 }
 
-/// Neither the one that is dead nor the one that merely will not leave; the command has its usual time.
+/// One agent is dead, and the other refuses to leave. The command runs with its default timeout.
 fn clusters_are_given_up_and_keep_what_runs(Bed { agents, fleet }: &Bed) {
     agents.behave("held", Behaviour::HoldsOn);
     agents.behave("dead", Behaviour::Silent);
@@ -131,7 +131,7 @@ fn one_that_was_given_up_comes_back(Bed { agents, fleet }: &Bed) {
     });
 }
 
-/// The finalizers of its Works are not waited for: nobody takes them off.
+/// The hub must not wait for the Works' finalizers, because no agent will remove them.
 fn a_namespace_that_goes_under_a_dead_agent_comes_back(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Silent);
     let uid = || fleet.get("hub", "ns fleet-member-dead", "{.metadata.uid}");

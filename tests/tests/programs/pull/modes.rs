@@ -23,7 +23,7 @@ data:
   quota.yaml: {apiVersion: v1, kind: ConfigMap, metadata: {name: enveloped, namespace: web}, data: {b: '1'}}
 ";
 
-/// UIDs of what is placed on a member.
+/// The UIDs of the placed objects on a member.
 fn placed(fleet: &Fleet, member: &str) -> Vec<String> {
     ["ns web", "cm settings -n web", "cm enveloped -n web"]
         .iter()
@@ -31,7 +31,7 @@ fn placed(fleet: &Fleet, member: &str) -> Vec<String> {
         .collect()
 }
 
-/// AppliedWorks of placement `web` on a member, and who owns the object that came in an envelope.
+/// The AppliedWorks of placement `web` on a member, and the owner of the enveloped object.
 fn ownership(fleet: &Fleet, member: &str) -> (Vec<String>, String) {
     let works = fleet.get(member, "appliedworks", "{.items[*].metadata.name}");
     let works = works
@@ -65,7 +65,7 @@ fn set_up() -> Bed {
     let mut fleet = Fleet::up("migrate", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
     fleet.apply("hub", &crds);
-    // An agent finds its own CRD on the member.
+    // An agent expects the AppliedWork CRD on its member.
     fleet.apply("member-1", &crds);
     fleet.start_hub();
     let agents = Agents::start(&fleet);
@@ -97,7 +97,7 @@ fn a_cluster_changes_its_mode_and_keeps_everything(bed: &Bed) {
     to_push(fleet);
     twins.are_as_they_were(fleet);
     assert_eq!(placed(fleet, "member-1"), *uids);
-    // The member's own garbage collector lets the emptied AppliedWork go.
+    // The member's garbage collector removes the empty AppliedWork.
     eventually("everything is under one AppliedWork", || {
         ownership(fleet, "member-1") == (vec!["web-work".to_owned()], "web-work".to_owned())
     });
@@ -180,8 +180,8 @@ fn to_pull(fleet: &Fleet) {
     assert_eq!(fleet.get("member-1", role, "{.kind}"), "");
 }
 
-/// The agent has left, since the hub was to deliver: it does what the agent can't do any more, and then takes
-/// its own rights away.
+/// The agent has already left because of the migration. So the hub purges the cluster itself, and then revokes its own
+/// rights.
 fn a_cluster_is_purged_while_its_mode_changes(Bed { agents, fleet, .. }: &Bed) {
     agents.behave("member-1", Behaviour::HoldsOn);
     let member = fleet.kubeconfig("member-1");

@@ -1,5 +1,5 @@
-//! ClusterResourcePlacement `twin.x` and ResourcePlacement `twin/x` want Works, and AppliedWorks, of one name
-//! on one cluster, which changes its mode.
+//! The Works and AppliedWorks of ClusterResourcePlacement `twin.x` and ResourcePlacement `twin/x` would have the same
+//! name. Both are on a cluster that changes its mode.
 
 use windlass_tests::{Fleet, eventually};
 
@@ -32,12 +32,12 @@ spec:
 
 const OBJECTS: [&str; 2] = ["ns twin", "cm own -n twin"];
 
-/// What is on the cluster of them.
+/// The objects of the two placements on the cluster.
 pub struct Twins {
     uids: [String; 2],
 }
 
-/// What owns an object, by name.
+/// The names of an object's owners.
 fn owner(fleet: &Fleet, what: &str) -> String {
     fleet.get("member-1", what, "{.metadata.ownerReferences[*].name}")
 }
@@ -46,7 +46,7 @@ fn uids(fleet: &Fleet) -> [String; 2] {
     OBJECTS.map(|what| fleet.get("member-1", what, "{.metadata.uid}"))
 }
 
-/// Whether both are said to be everywhere.
+/// Whether both placements report Available.
 fn are_available(fleet: &Fleet) -> bool {
     let path = |kind| format!("{{.status.conditions[?(@.type==\"{kind}Available\")].status}}");
     let first = fleet.get("hub", "crp twin.x", &path("ClusterResourcePlacement"));
@@ -68,7 +68,7 @@ pub fn place_two_of_one_name(fleet: &Fleet) -> Twins {
 }
 
 impl Twins {
-    /// Nothing was deleted, and each is its own placement's.
+    /// Asserts that nothing was recreated, and that each object still belongs to its own placement.
     pub fn are_as_they_were(&self, fleet: &Fleet) {
         eventually("both are available", || are_available(fleet));
         assert_eq!(uids(fleet), self.uids);
@@ -79,7 +79,7 @@ impl Twins {
         );
     }
 
-    /// The one takes nothing of the other along.
+    /// Deletes the placements in turn. Deleting one must not delete the other's object.
     pub fn go(&self, fleet: &Fleet) {
         fleet.kubectl("hub", "delete rp x -n twin --timeout=60s");
         let [first, _] = &self.uids;

@@ -1,8 +1,8 @@
-//! What is refused on a cluster that is to change its mode.
+//! Overrides and objects that the hub rejects, also while a cluster changes its mode.
 
 use windlass_tests::{Fleet, condition, eventually};
 
-/// Nobody can work this in.
+/// An override that can't be applied.
 const REFUSED: &str = r"
 apiVersion: placement.kubernetes-fleet.io/v1
 kind: ClusterResourceOverride
@@ -16,7 +16,7 @@ spec:
       jsonPatchOverrides: [{op: replace, path: /metadata/labels/none, value: x}]
 ";
 
-/// Whoever delivered goes on: after the change nobody would look after what runs.
+/// The old mode keeps delivering, because nothing would maintain the running objects after the migration.
 pub fn a_change_waits_for_what_is_refused(fleet: &Fleet, to: &str) {
     let said = || {
         let path = "{.status.conditions[?(@.type==\"Migrating\")].message}";

@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 use windlass_tests::charts::{Chart, Helm, Reply, Web};
 use windlass_tests::{Fleet, eventually};
 
-/// The members.
 pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// A change reaches one cluster after the other.
+/// Updates one cluster at a time.
 pub const STRATEGY: &str = "{rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}}";
 
 pub struct Bed {
@@ -62,13 +61,13 @@ spec: {{url: '{}/charts'}}
         )
     }
 
-    /// Publishes what is packed, and has the hub read it.
+    /// Indexes the packed charts, and syncs the repository.
     pub fn refresh(&self) {
         self.helm.index("charts");
         self.sync();
     }
 
-    /// Has the hub read the repository now; until it has, or has failed to.
+    /// Requests a sync, and waits until it has succeeded or failed.
     pub fn sync(&self) {
         let at = format!("{:?}", Instant::now()).replace([' ', '{', '}', ':', ','], "");
         let annotation = format!("windlass.dev/sync-requested-at={at}");
@@ -81,12 +80,12 @@ spec: {{url: '{}/charts'}}
         });
     }
 
-    /// What a path of the repository answers from now on.
+    /// Sets the response for a file of the repository.
     pub fn reply(&self, file: &str, reply: Reply) {
         self.web.reply(&format!("/charts/{file}"), reply);
     }
 
-    /// The file is there again.
+    /// Serves the file's real content again.
     pub fn mend(&self, file: &str) {
         let content = std::fs::read(self.helm.path("charts").join(file)).unwrap();
         self.reply(file, Reply::Whole(200, content));
@@ -114,7 +113,7 @@ spec: {{url: '{}/charts'}}
         self.get(&format!("addon {addon}"), &format!("{{.status.{field}}}"))
     }
 
-    /// Whether it is Ready as it is asked for now; how long that took.
+    /// Waits until the Addon's current generation is Ready, and returns how long that took.
     pub fn ready(&self, addon: &str) -> Duration {
         let begin = Instant::now();
         eventually(&format!("addon {addon} is ready"), || {
@@ -125,8 +124,8 @@ spec: {{url: '{}/charts'}}
         begin.elapsed()
     }
 
-    /// Waits until an Addon says this, and asserts that what it says is whole: one abnormal condition at most, none
-    /// when it is Ready.
+    /// Waits until the Addon's Ready condition has this reason and message. Also asserts that exactly one of Ready,
+    /// Reconciling and Stalled is true.
     pub fn says(&self, addon: &str, reason: &str, words: &str) {
         eventually(&format!("addon {addon}: {reason}: {words}"), || {
             self.condition(addon, "Ready", "reason") == reason
@@ -143,7 +142,7 @@ spec: {{url: '{}/charts'}}
         self.condition(addon, "Stalled", "status") == "True"
     }
 
-    /// What every member has, if it is the same.
+    /// The value at `path`, if it is the same on all members.
     pub fn everywhere(&self, what: &str, path: &str) -> Option<String> {
         let all = MEMBERS.map(|member| self.fleet.get(member, what, path));
         let [first, second] = all;
@@ -154,7 +153,7 @@ spec: {{url: '{}/charts'}}
         self.everywhere(what, path).as_deref() == Some(expected)
     }
 
-    /// What a fleet that is at rest looks like: it must be the same later if nothing has moved.
+    /// A fingerprint of the Addon's render and snapshots. It stays the same if nothing is rolled out.
     pub fn trace(&self, addon: &str) -> String {
         let render = self.status(addon, "renderDigest");
         let placement = self.status(addon, "placement");
@@ -195,19 +194,19 @@ fn start(fleet: &mut Fleet, env: &[(&str, &str)]) {
     start_with(fleet, &Helm::binary().to_string_lossy(), env);
 }
 
-/// Starts a hub with that Helm.
+/// Starts a hub with this Helm binary.
 pub fn start_with(fleet: &mut Fleet, helm: &str, env: &[(&str, &str)]) {
     let account = fleet.hub_kubeconfig();
     let flag = format!("--helm-binary={helm}");
     fleet.start_hub_in(&account, &[&flag], env);
 }
 
-/// Path of a field of a condition.
+/// The JSONPath of a condition's field.
 pub fn of(type_: &str, field: &str) -> String {
     format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}")
 }
 
-/// An Addon of a chart, inline, everywhere, into a namespace of its own name.
+/// An Addon with an inline placement on all clusters. Its namespace has the Addon's name.
 pub fn addon(name: &str, chart: &str, version: &str, more: &str) -> String {
     format!(
         "

@@ -1,11 +1,11 @@
-//! What an Addon may touch, and who may touch what it has made.
+//! Ownership: which objects an Addon may change, and what happens when others change its objects.
 
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
 use super::bed::{Bed, addon};
 
-/// ConfigMaps that take so many KiB in all, and say which version they are of.
+/// Three ConfigMaps of 350 kB each, and a ClusterRole. Each records the value that it was rendered with.
 const LARGE: &str = "
 {{- range $i, $e := until 3 }}
 apiVersion: v1
@@ -40,7 +40,7 @@ pub fn publish(bed: &Bed) {
     }
 }
 
-/// A large Addon that hands itself to a placement `PLACEMENT`, or to one of its own.
+/// A large Addon. It refers to `placement`, or has an inline placement.
 pub fn large(name: &str, value: &str, placement: Option<&str>) -> String {
     let text = addon(
         name,
@@ -83,7 +83,7 @@ spec:
 pub fn a_placement_of_the_users_own(bed: &Bed) {
     bed.apply(&large("big", "one", Some("mine")));
     bed.says("big", "PlacementNotFound", "mine");
-    // It selects a part.
+    // This placement selects only some of the envelopes.
     bed.apply(&placement("mine", "big", &["ClusterResourceEnvelope"]));
     eventually("it says that this is not all", || {
         let told = bed.condition("big", "Ready", "message");
@@ -115,7 +115,7 @@ pub fn what_is_not_its_own_is_left_alone(bed: &Bed) {
         .replace("namespace: reserved", "namespace: kube-public");
     bed.apply(&reserved);
     bed.says("reserved", "NamespaceReserved", "kube-public");
-    // Other namespaces.
+    // Objects in other namespaces.
     bed.apply(&addon(
         "stray",
         "stray",
@@ -140,7 +140,7 @@ pub fn what_is_not_its_own_is_left_alone(bed: &Bed) {
         "[]",
         "nothing is written"
     );
-    // Things of these names that somebody else has made.
+    // Somebody else's objects have the names that the Addon needs.
     bed.apply(
         "
 {apiVersion: v1, kind: Namespace, metadata: {name: taken}}
@@ -207,7 +207,7 @@ pub fn edited_envelopes_are_restored(bed: &Bed) {
     );
     assert_eq!(bed.trace("big"), trace, "no version was made of it");
     assert!(bed.is_everywhere("cm planted -n big", "{.metadata.name}", ""));
-    // The placement, too.
+    // The hub also reverts edits of the placement.
     let patch = r#"{"spec":{"strategy":{"rollingUpdate":{"maxUnavailable":2}}}}"#;
     bed.fleet.kubectl(
         "hub",
@@ -222,8 +222,8 @@ pub fn edited_envelopes_are_restored(bed: &Bed) {
     bed.delete("big");
 }
 
-/// Of an Addon of which neither the status nor the envelopes are left, as after a restore, what runs stays; a preview
-/// says no different.
+/// The Addon has lost its status and its envelopes, as after a restore. Its objects stay on the members, and
+/// `windlass plan` agrees.
 pub fn a_lost_status_takes_nothing_away(bed: &mut Bed) {
     let runs = |bed: &Bed| bed.is_everywhere("cm small -n lost", "{.data.value}", "one");
     bed.apply(&addon("lost", "small", "2.0.0", "  values: {value: one}"));

@@ -1,4 +1,4 @@
-//! The hub dies at each write of an upgrade that takes several envelopes.
+//! The hub crashes during an upgrade that spans several envelopes.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use windlass_tests::deaths::{Deaths, Mortal};
 use super::bed::Bed;
 use super::bounds::large;
 
-/// The versions that the parts of one snapshot of a placement hold.
+/// The snapshot indexes whose parts contain more than one version of the chart's objects.
 fn mixed(bed: &Bed) -> Vec<String> {
     let all = bed.fleet.kubectl(
         "hub",
@@ -51,8 +51,8 @@ pub fn no_death_mixes_two_renders(bed: &mut Bed) {
     bed.fleet.kill_hub();
     let bed = &*bed;
     let helm = format!("--helm-binary={}", Helm::binary().display());
-    // At every fourth write, and beginning with two of them. (A version that takes several parts is never finished by a
-    // hub that dies at each write: what was begun is removed first.)
+    // Crash at every fourth write, from two offsets. A hub that crashed at every write would never finish a snapshot
+    // with several parts, because it first removes the incomplete one.
     for (value, first) in [("one", 1), ("two", 3)] {
         let next = 4;
         let deaths = Deaths {

@@ -1,4 +1,4 @@
-//! A chart as `helm create` makes it, with a CRD, roles and hooks besides.
+//! The chart that `helm create` generates, plus a CRD, roles and hooks.
 
 use windlass_tests::eventually;
 
@@ -120,7 +120,7 @@ pub fn a_chart_of_helm_create_is_placed(bed: &Bed) {
     is_legible(bed);
 }
 
-/// What people and their tools read.
+/// Checks what kubectl, events and the CLI show.
 fn is_legible(bed: &Bed) {
     let table = bed.fleet.kubectl("hub", "get addons -o wide");
     for word in [
@@ -165,7 +165,7 @@ fn is_legible(bed: &Bed) {
     assert!(plan.contains("member-1"), "{plan}");
 }
 
-/// Nor with our words on it: only what the hub has rendered is vouched for.
+/// Our labels and annotations don't help either. The hub trusts only envelopes that it has rendered itself.
 pub fn a_tenant_may_place_no_roles(bed: &Bed) {
     bed.apply(
         "
@@ -230,7 +230,7 @@ pub fn changes_roll_within_the_strategy(bed: &Bed) {
     assert!(bed.is_everywhere("deploy demo -n demo", "{.status.availableReplicas}", "3"));
     assert_ne!(bed.status("demo", "renderDigest"), old);
     assert_eq!(index(), "1");
-    // What never comes up stays on the one cluster that may be unavailable.
+    // A version that never becomes available stops at one cluster, as `maxUnavailable` allows.
     bed.apply(&demo("{replicaCount: 3, nodeSelector: {nowhere: 'true'}}"));
     let updated = || {
         let selector = "{.spec.template.spec.nodeSelector.nowhere}";
@@ -265,7 +265,7 @@ pub fn nothing_moves_without_a_reason(bed: &mut Bed) {
     assert_eq!(bed.trace("demo"), trace);
 }
 
-/// Requests that the hub has sent so far, by verb and resource.
+/// The hub's write counters, once it is idle.
 pub fn writes(bed: &Bed) -> Vec<(String, u64)> {
     let counts = |line: &str| !line.contains("memberclusters/status");
     let lines = bed.fleet.settled(counts);
@@ -278,7 +278,7 @@ pub fn writes(bed: &Bed) -> Vec<(String, u64)> {
         .collect()
 }
 
-/// Those since then, for people.
+/// Formats the writes since `before`.
 pub fn since(bed: &Bed, before: &[(String, u64)]) -> String {
     let mut text = String::new();
     let mut sum = 0;

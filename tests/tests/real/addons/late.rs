@@ -1,11 +1,11 @@
-//! An Addon that is not ready in time, and one that is after all.
+//! An Addon that times out, and becomes ready later.
 
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
 use super::bed::{Bed, MEMBERS, addon};
 
-/// Its pods go to nodes that somebody has still to label.
+/// The Pods need a node label that doesn't exist yet.
 const TEMPLATE: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -64,7 +64,7 @@ pub fn what_takes_too_long_says_so_and_goes_on(bed: &Bed) {
         notes().contains("Timeout Not ready within 3s")
     });
 
-    // A longer limit is no news of what it is to come to.
+    // A longer timeout doesn't change the desired state, so the clock keeps running.
     bed.apply(&late("1h"));
     bed.says("late", "PlacementProgressing", "addon-late");
     assert!(!bed.is_stalled("late"));

@@ -14,7 +14,7 @@ fn steady(value: &str) -> String {
     addon("steady", "small", "2.0.0", &values)
 }
 
-/// The whole repository, as seen by the hub.
+/// Makes the index and the chart's archive fail.
 fn break_down(bed: &Bed) {
     bed.reply("index.yaml", Reply::status(404));
     bed.reply("small-2.0.0.tgz", Reply::status(503));
@@ -53,7 +53,7 @@ pub fn a_stale_catalogue_disturbs_nothing(bed: &Bed) {
     assert_eq!(bed.status("steady", "consecutiveFailures"), "");
 }
 
-/// Also while nothing is tried for long, since a server said so.
+/// This also works during a long delay that the server has requested with `Retry-After`.
 pub fn what_runs_is_mended_meanwhile(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");
@@ -81,7 +81,7 @@ pub fn what_runs_is_mended_meanwhile(bed: &Bed) {
     bed.ready("steady");
 }
 
-/// What is fetched from a repository that hangs waits in a line of its own.
+/// Each repository has its own queue of downloads.
 pub fn a_repository_that_hangs_holds_up_its_own_alone(bed: &Bed) {
     bed.web.serve("/hangs", &bed.helm.path("charts"));
     let repository = bed.repository().replace("name: charts", "name: hangs");

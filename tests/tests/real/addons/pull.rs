@@ -1,4 +1,4 @@
-//! A cluster whose agent fetches what it should run: an Addon reaches it as everything else does.
+//! Addons reach a cluster with an agent like any other placement.
 
 use serde_json::Value;
 use windlass_tests::agents::{Agents, Behaviour};
@@ -28,7 +28,7 @@ spec:
     )
 }
 
-/// The value that the agent is told, if it is told of the ConfigMap at all.
+/// The ConfigMap's value in the agent's Works, if they contain it.
 fn told(bed: &Bed) -> Option<String> {
     let works = bed.get("works -n fleet-member-agent", "{.items}");
     let works: Vec<Value> = serde_json::from_str(&works).unwrap_or_default();
@@ -54,7 +54,7 @@ pub fn an_agent_gets_it_too(bed: &Bed) {
     bed.apply(&pulled("one"));
     bed.ready("pulled");
     assert_eq!(told(bed).as_deref(), Some("one"));
-    // What the agent says counts, and of this very render.
+    // The Addon's readiness follows the agent's report on the current render.
     agents.behave("agent", Behaviour::NotAvailable);
     bed.apply(&pulled("two"));
     eventually("the agent is told", || told(bed).as_deref() == Some("two"));

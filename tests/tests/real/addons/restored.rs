@@ -1,4 +1,4 @@
-//! An Addon that is restored from a backup changes nothing of what runs.
+//! Restoring an Addon from a backup changes nothing on the members.
 
 use serde_json::Value;
 use windlass_tests::eventually;
@@ -7,7 +7,7 @@ use super::bed::{Bed, MEMBERS, addon};
 
 const NAME: &str = "back";
 
-/// UIDs and versions of what the chart has on the members.
+/// The UIDs and resourceVersions of the chart's objects on the members.
 fn running(bed: &Bed) -> Vec<String> {
     let state = "{.metadata.uid} {.metadata.resourceVersion}";
     let all = MEMBERS.iter().flat_map(|member| {
@@ -19,7 +19,7 @@ fn running(bed: &Bed) -> Vec<String> {
     all
 }
 
-/// An object as it comes back from a file that `kubectl get -o yaml` has made: it names an owner that is gone.
+/// Returns an object as if restored from `kubectl get -o yaml`. Its owner references point to objects that are gone.
 fn backup(bed: &Bed, what: &str) -> String {
     let text = bed.fleet.kubectl("hub", &format!("get {what} -o json"));
     let mut object: Value = serde_json::from_str(&text).unwrap();
@@ -73,7 +73,7 @@ pub fn what_runs_is_recognised(bed: &mut Bed) {
                 .try_kubectl("hub", "create -f -", Some(object))
                 .is_ok()
         });
-        // The hub does all that it would do before the next object comes.
+        // Let the hub finish its work before the next object is restored.
         drop(
             bed.fleet
                 .settled(|line| !line.contains("memberclusters/status")),
@@ -85,7 +85,7 @@ pub fn what_runs_is_recognised(bed: &mut Bed) {
     bed.delete(NAME);
 }
 
-/// Somebody deletes the kind of Addons, and with it all of them.
+/// Deleting the CRD deletes all Addons.
 pub fn a_deleted_kind_takes_nothing_along(bed: &mut Bed) {
     bed.restart();
     let same = addon(NAME, "small", "2.0.0", "  values: {value: one}");

@@ -12,7 +12,7 @@ metadata: {name: picky}
 data: {value: {{ required \"a value is needed\" .Values.value | quote }}}
 ";
 
-/// Loops for hours without a word.
+/// A template that loops for hours without output.
 const ENDLESS: &str = "
 {{- range until 100000 }}{{ range until 100000 }}{{ range until 100000 }}{{ end }}{{ end }}{{ end }}
 ";
@@ -105,7 +105,7 @@ pub fn bad_values_leave_what_runs(bed: &Bed) {
     );
 }
 
-/// What runs needs no Helm either.
+/// The placed objects keep running without Helm.
 pub fn without_helm_it_says_so(bed: &mut Bed) {
     bed.apply(&addon("picky", "picky", "1.0.0", "  values: {value: one}"));
     bed.ready("picky");

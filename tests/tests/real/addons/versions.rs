@@ -1,4 +1,4 @@
-//! Which version runs, and what random values do.
+//! Which chart version runs, and how charts with random values behave.
 
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
@@ -22,7 +22,7 @@ metadata: {name: random}
 stringData: {key: {{ randAlphaNum 16 | quote }}, value: {{ .Values.value | default \"none\" | quote }}}
 ";
 
-/// A small chart whose ConfigMap says what it is; and one with random values in it.
+/// Packs a chart whose ConfigMap shows its version, and a chart with random values.
 pub fn publish(bed: &Bed, version: &str, text: &str) {
     let chart = Chart::new("small", version);
     bed.pack(
@@ -64,7 +64,7 @@ pub fn policies_decide_about_newer_versions(bed: &Bed) {
         bed.status("manual", "availableVersion") == "1.1.0"
     });
     assert_eq!(bed.status("pinned", "availableVersion"), "");
-    // It is gone from the repository: what runs does not mind.
+    // Removing the version from the repository doesn't affect the Addons that run it.
     std::fs::remove_file(bed.helm.path("charts/small-1.0.0.tgz")).unwrap();
     bed.refresh();
     let mark =
@@ -85,7 +85,7 @@ fn asked_for_it_is_rolled_out(bed: &Bed) {
     eventually("it is asked for", || runs(bed, "manual", "1.1.0 two"));
     bed.ready("manual");
     assert_eq!(bed.status("manual", "availableVersion"), "");
-    // Published anew: another chart of that name.
+    // The same version is republished with other content.
     let before = bed.trace("manual");
     publish(bed, "1.1.0", "two again");
     bed.refresh();
@@ -98,7 +98,7 @@ fn asked_for_it_is_rolled_out(bed: &Bed) {
     bed.ready("manual");
     assert_eq!(bed.trace("manual"), before);
     assert!(runs(bed, "manual", "1.1.0 two"));
-    // New values for a chart that is nowhere any more: what runs stays, and it says what to do.
+    // New values need the original chart, which is gone. The objects keep running, and the message says what to do.
     let values = "  values: {value: new}";
     bed.apply(&addon("manual", "small", "~1.1.0", values));
     bed.says("manual", "ChartRepublished", "updatePolicy: Automatic");
@@ -130,7 +130,7 @@ pub fn random_values_roll_nothing_by_themselves(bed: &mut Bed) {
     bed.refresh();
     bed.restart();
     bed.sync();
-    // Nor when somebody breaks what it was kept in.
+    // Deleting the envelopes doesn't cause a new render either.
     bed.fleet
         .kubectl("hub", "delete resourceenvelope -n random --all");
     eventually("the envelope is there again", || {

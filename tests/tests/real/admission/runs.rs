@@ -1,11 +1,11 @@
-//! Update runs, their strategies and approval requests: what is taken and refused, and who approved.
+//! Validation of update runs, strategies and approval requests, and the record of who approved.
 
 use windlass_tests::{Fleet, eventually, programs, root};
 
 use super::tables::OK;
 use super::{Batch, assert_no_faults};
 
-/// Specs of strategies: a stage beside its name.
+/// The stages of a strategy, and the expected error.
 const STAGES: &[(&str, &str)] = &[
     ("{name: a}", OK),
     ("{name: a}, {name: b}", OK),
@@ -75,7 +75,7 @@ const STAGES: &[(&str, &str)] = &[
     ),
 ];
 
-/// Specs of runs.
+/// The spec of a run, and the expected error.
 const RUNS: &[(&str, &str)] = &[
     ("placementName: p, stagedRolloutStrategyName: s", OK),
     (
@@ -110,7 +110,7 @@ const RUNS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Changes of a run's spec: before, after, what a refusal says.
+/// Changes of a run's spec: before, after, and the expected error.
 const CHANGES: &[(&str, &str, &str)] = &[
     ("", "", OK),
     ("", "state: Run", OK),
@@ -219,7 +219,7 @@ pub fn runs_strategies_and_approval_requests_are_validated(fleet: &Fleet) {
     assert_no_faults(&faults);
 }
 
-/// People who may approve, and nothing else.
+/// Users whose only right is to approve.
 const APPROVERS: &str = "
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -268,8 +268,8 @@ fn approved_by(fleet: &Fleet, name: &str) -> String {
     fleet.get("hub", &format!("careq {name}"), "{.status.approvedBy}")
 }
 
-/// Without a policy that records him, an approver stands as unrecorded, whatever he says of himself; with it,
-/// as the API server knows him.
+/// Without the mutating policy, no approver is recorded, and users can't name somebody else. With it, the approver is
+/// the user that the API server has authenticated.
 pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     fleet.apply("hub", APPROVERS);
     let manifest = |file: &str| root().join("deploy").join(file).display().to_string();
@@ -282,7 +282,7 @@ pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     new_request(fleet, "refused");
     let fresh = format!(r#"{{"approvedBy":null,{}}}"#, conditions(&[]));
     eventually("the guard rail is in force", || {
-        // One that came too early was taken.
+        // Undo the previous attempt, which succeeds if the policy is not in force yet.
         patch(fleet, "ann", "refused", &fresh).unwrap();
         patch(fleet, "ann", "refused", &says("bob"))
             .is_err_and(|error| error.contains("ann may not set status.approvedBy"))
@@ -319,8 +319,7 @@ pub fn only_the_real_approver_is_recorded(fleet: &Fleet) {
     recorded(fleet, &approved, &says);
 }
 
-/// Takes the steps in turn, each: who patches with what, and who stands there afterwards, or what a refusal
-/// says.
+/// Runs the steps in order. Each has a user, a patch, and the expected `approvedBy` or error.
 fn steps(fleet: &Fleet, request: &str, rows: Vec<(&str, String, Result<&str, &str>)>) {
     new_request(fleet, request);
     for (step, (user, status, expected)) in rows.into_iter().enumerate() {
@@ -338,7 +337,7 @@ fn steps(fleet: &Fleet, request: &str, rows: Vec<(&str, String, Result<&str, &st
 const REFUSED: Result<&str, &str> = Err("may not set status.approvedBy");
 const KEPT: Result<&str, &str> = Err("can't be withdrawn");
 
-/// Where nothing records the name: it is nobody else's than the approver's, and not that of an earlier one.
+/// Without the mutating policy, `approvedBy` can name only the current approver, and not an earlier one.
 fn unrecorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
     let withdrawn = conditions(&[("Approved", "False")]);
     let accepted = conditions(&[("Approved", "True"), ("ApprovalAccepted", "True")]);
@@ -358,7 +357,7 @@ fn unrecorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
     steps(fleet, "named", rows);
 }
 
-/// What happens to the name where it is recorded.
+/// With the mutating policy, the API server sets `approvedBy`.
 fn recorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
     let withdrawn = conditions(&[("Approved", "False")]);
     let accepted = conditions(&[("Approved", "True"), ("ApprovalAccepted", "True")]);
@@ -373,14 +372,14 @@ fn recorded(fleet: &Fleet, approved: &str, says: &dyn Fn(&str) -> String) {
         ("ann", format!("{{{withdrawn}}}"), KEPT),
     ];
     steps(fleet, "stamped", rows);
-    // One for another generation approves nothing.
+    // An approval of another generation doesn't count.
     let elsewhere = approved.replace(r#""observedGeneration":1"#, r#""observedGeneration":2"#);
     let rows = vec![
         ("ann", format!("{{{elsewhere}}}"), Ok("")),
         ("bob", format!("{{{approved}}}"), Ok("bob")),
     ];
     steps(fleet, "elsewhere", rows);
-    // The hub takes ApprovalAccepted alone for an answer; the guard rail, which refuses it, may be missing.
+    // The hub treats ApprovalAccepted alone as an approval, and the guard rail that rejects it may be missing.
     let rail = "validatingadmissionpolicybinding windlass-approvals";
     fleet.kubectl("hub", &format!("delete {rail}"));
     let alone = conditions(&[("ApprovalAccepted", "True")]);

@@ -1,4 +1,4 @@
-//! Runtimes: what the schema and its rules take and refuse.
+//! The schema and CEL rules of Runtimes.
 
 use serde_json::{Value, json};
 use windlass_tests::Fleet;
@@ -8,7 +8,7 @@ use super::{Batch, assert_no_faults};
 
 const DIGEST: &str = "sha256:0000000000000000000000000000000000000000000000000000000000000000";
 
-/// Fields of a spec, over those of one that is taken, and what a refusal says.
+/// Fields that replace those of a valid spec, and the expected error.
 const SPECS: &[(&str, &str)] = &[
     ("{}", OK),
     // Image.
@@ -295,7 +295,7 @@ const SPECS: &[(&str, &str)] = &[
     ),
 ];
 
-/// The words in [`SPECS`] that stand for something long.
+/// Expands the placeholders in [`SPECS`].
 fn written_out(spec: &str) -> String {
     let many = |one: &dyn Fn(usize) -> Value, number: usize| {
         Value::from((0..number).map(one).collect::<Vec<_>>()).to_string()

@@ -1,11 +1,11 @@
-//! What is sent, and what a refusal says.
+//! Test inputs, each with the error that it must cause.
 
 pub const SELECTORS: &str =
     "resourceSelectors: [{group: '', version: v1, kind: Namespace, name: web}]";
-/// What an accepted row expects.
+/// The expected error of a row that is accepted.
 pub const OK: &str = "";
 
-/// Fields of a placement's spec beside one selector, and what a refusal says.
+/// Fields to add to a placement with one selector, and the expected error.
 pub const FIELDS: &[(&str, &str)] = &[
     ("", OK),
     ("revisionHistoryLimit: 1", OK),
@@ -211,7 +211,7 @@ pub const FIELDS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Required (R) and preferred (P) affinity terms of a PickN (12 to 15).
+/// Required (R) and preferred (P) affinity terms of a PickN policy, and the expected error.
 pub const TERMS: &[(char, &str, &str)] = &[
     ('R', "{labelSelector: {matchLabels: {a: b}}}", OK),
     (
@@ -276,7 +276,7 @@ pub const TERMS: &[(char, &str, &str)] = &[
     ),
 ];
 
-/// Selectors, with further fields of the spec.
+/// Resource selectors, and the expected error.
 pub const CHOICES: &[(&str, &str)] = &[
     ("[]", "resourceSelectors"),
     ("[{group: '', version: v1, kind: Namespace}]", OK),
@@ -335,7 +335,7 @@ pub const CHOICES: &[(&str, &str)] = &[
     ),
 ];
 
-/// What may follow on what.
+/// Changes of a placement's spec: before, after, and the expected error.
 pub const CHANGES: &[(&str, &str, &str)] = &[
     ("", "policy: {placementType: PickAll}", OK),
     (
@@ -420,7 +420,7 @@ pub const CHANGES: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// Name and spec of a MemberCluster.
+/// The spec of a MemberCluster, and the expected error.
 pub const CLUSTERS: &[(&str, &str)] = &[
     ("identity: {kind: User, name: a}", OK),
     ("identity: {name: a}", "spec.identity.kind"),

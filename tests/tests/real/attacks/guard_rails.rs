@@ -1,4 +1,4 @@
-//! What the guard rails refuse, and what they still allow.
+//! Requests that the guard rails reject, and those that they allow.
 
 use windlass_tests::agents::may_bypass;
 use windlass_tests::{Fleet, condition, eventually};
@@ -13,7 +13,7 @@ fn binding(fleet: &Fleet) -> String {
     fleet.get("hub", label, "{.items[0].metadata.name}")
 }
 
-/// Who asks for what, and what the answer says.
+/// Each row has a user, a command, its input, and the expected error.
 pub fn attacks_are_refused(fleet: &Fleet) {
     let binding = binding(fleet);
     let at = |text: &str| text.replace("BINDING", &binding);
@@ -240,7 +240,7 @@ fn ask(fleet: &Fleet, who: &str, what: &str, input: &str) -> Result<String, Stri
     fleet.try_kubectl("hub", &format!("{what}{who}"), Some(input))
 }
 
-/// What people and the control plane do every day. Nothing is changed by asking.
+/// Routine requests of users and of the control plane. They are sent as dry runs.
 pub fn everyday_requests_stay_allowed(fleet: &Fleet) {
     fleet.apply(
         "hub",
@@ -249,7 +249,7 @@ pub fn everyday_requests_stay_allowed(fleet: &Fleet) {
     );
     fleet.kubectl("hub", "create ns tools");
     fleet.kubectl("hub", "label ns tools windlass.dev/allow-workloads=true");
-    // A member's agent may write in its own namespace, whatever RBAC lets it do elsewhere.
+    // A member's agent may write only in its own namespace, even if RBAC allows more.
     eventually("the hub lets the agent past the guard rails there", || {
         may_bypass(fleet, "agent", "fleet-member-agent")
     });
@@ -308,7 +308,7 @@ pub fn everyday_requests_stay_allowed(fleet: &Fleet) {
     assert!(error.contains("it belongs to the fleet"), "{error}");
 }
 
-/// Guard rails that come later must not hold on to what was there.
+/// Guard rails that are installed later must not block the cleanup of existing objects.
 pub fn what_was_planted_before_can_go(fleet: &Fleet) {
     let secret = "secret windlass-cluster-evil -n shop";
     for what in [
@@ -320,7 +320,7 @@ pub fn what_was_planted_before_can_go(fleet: &Fleet) {
     }
 }
 
-/// The hub, by its account, is in nobody's way: a change rolls out, and all goes away again.
+/// The guard rails don't block the hub's account: a change rolls out, and removal works.
 pub fn the_fleet_still_works(fleet: &Fleet) {
     fleet.apply("hub", &SETTING.replace("a: '1'", "a: '2'"));
     eventually("a change is rolled out", || {

@@ -1,9 +1,9 @@
-//! Snapshots and bindings that somebody writes by hand in a namespace of his own.
+//! Snapshots and bindings that tenants write by hand in their own namespace.
 
 use windlass_tests::{Fleet, eventually};
 
-/// Who may write snapshots and bindings in his namespace has them carry what is not his: another namespace's
-/// objects, cluster-scoped ones, and rights.
+/// A tenant who may write snapshots and bindings tries to deliver objects of another namespace, cluster-scoped objects,
+/// and RBAC objects.
 pub fn snapshots_carry_nothing_outside(fleet: &Fleet) {
     let as_tenant = |manifest: &serde_json::Value| {
         let manifest = manifest.to_string();
@@ -124,7 +124,6 @@ pub fn snapshots_carry_nothing_outside(fleet: &Fleet) {
     fleet.kubectl("hub", "delete rp trap -n shop --timeout=60s");
 }
 
-/// With guard rails, nobody but the hub writes them.
 pub fn only_the_hub_writes_snapshots_and_bindings(fleet: &Fleet) {
     let object = |kind: &str, rest: &str| {
         format!(

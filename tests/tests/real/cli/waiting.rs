@@ -36,7 +36,7 @@ fn reason(fleet: &Fleet) -> String {
     )
 }
 
-/// After `windlass wait`, nothing is left to wait for.
+/// Runs `windlass wait`, and checks that the members already have the change.
 pub fn arrives(fleet: &Fleet, word: &str) {
     expect(fleet, WAIT, 0, "web is ready");
     for member in ["member-1", "member-2"] {
@@ -47,7 +47,7 @@ pub fn arrives(fleet: &Fleet, word: &str) {
     }
 }
 
-/// A stopped hub stands for the moment before the hub sees a change.
+/// Stopping the hub simulates the moment before it sees a change.
 pub fn only_the_applied_version_counts(fleet: &mut Fleet) {
     let apply = "cd $REPO/docs/examples; kubectl apply -f app.yaml -f placement.yaml";
     expect(fleet, WAIT, 1, "does not exist");

@@ -1,4 +1,4 @@
-//! A cluster with the kinds of the suite, a controller, and what a user does and sees.
+//! The fixture: a cluster with the suite's CRDs, a controller, and helpers that act as a user.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -21,12 +21,12 @@ use windlass_component::ControllerError;
 
 use super::thing::{RECONCILER, controller, reconciles};
 
-/// Where the cases live.
+/// The namespace of the cases.
 pub const WORK: &str = "work";
-/// What has to come about comes about within this.
+/// The timeout of every wait.
 const LIMIT: Duration = Duration::from_secs(45);
 
-/// Kinds of one group, whose specs and statuses are anybody's.
+/// A CRD that accepts any spec and status.
 pub fn crd(group: &str, plural: &str, kind: &str) -> Value {
     json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
         "metadata": {"name": format!("{plural}.{group}")},
@@ -39,7 +39,7 @@ pub fn crd(group: &str, plural: &str, kind: &str) -> Value {
                         "status": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}}}]}})
 }
 
-/// Which object: API version, kind, namespace, name.
+/// Identifies an object by API version, kind, namespace and name.
 #[derive(Clone, Debug)]
 pub struct At(pub &'static str, pub &'static str, pub String, pub String);
 
@@ -49,13 +49,13 @@ pub fn config_map(name: &str) -> At {
 pub fn thing(name: &str) -> At {
     At("parts.example.com/v1", "Thing", WORK.into(), name.into())
 }
-/// A thing of somebody's, which is ready when its status says so.
+/// An object without a controller. The tests set its readiness in its status.
 pub fn part(name: &str) -> At {
     At("parts.example.com/v1", "Part", WORK.into(), name.into())
 }
 
 impl At {
-    /// The object, with so much besides.
+    /// The object's manifest, merged with `more`.
     pub fn with(&self, more: Value) -> Value {
         let mut object =
             json!({"apiVersion": self.0, "kind": self.1, "metadata": {"name": self.3}});
@@ -65,7 +65,7 @@ impl At {
         merge(&mut object, more);
         object
     }
-    /// The object, with annotations of ours.
+    /// Like [`Self::with`], and adds annotations with the reconciler's prefix.
     pub fn treated(&self, annotations: &[(&str, &str)], more: Value) -> Value {
         let mut object = self.with(more);
         for (name, value) in annotations {
@@ -139,7 +139,7 @@ impl Bed {
         bed
     }
 
-    /// Ends the operator.
+    /// Stops the controller.
     pub async fn stop(&self) {
         self.end.notify_one();
         self.until("the operator has ended", || async {
@@ -201,7 +201,7 @@ impl Bed {
             .unwrap();
     }
 
-    /// Says that a part is ready, or is not.
+    /// Sets a Part's Ready condition.
     pub async fn part_is(&self, name: &str, ready: bool) {
         let status = if ready { "True" } else { "False" };
         let condition = json!({"type": "Ready", "status": status, "reason": "Said", "message": "not yet",
@@ -210,7 +210,7 @@ impl Bed {
             .await;
     }
 
-    /// A part that nobody owns yet, and that is not ready: one without a status would count as ready.
+    /// Creates an unowned Part that is not ready. A Part without a status would count as ready.
     pub async fn unready_part(&self, name: &str) {
         self.put(part(name).with(json!({}))).await;
         self.part_is(name, false).await;
@@ -228,7 +228,7 @@ impl Bed {
         found.map(|found| serde_json::to_value(found).unwrap())
     }
 
-    /// A value of an object; null when there is none.
+    /// A field of an object, or null.
     pub async fn field(&self, at: &At, pointer: &str) -> Value {
         let object = self.get(at).await.unwrap_or_default();
         object.pointer(pointer).cloned().unwrap_or_default()
@@ -261,7 +261,7 @@ impl Bed {
         }
     }
 
-    /// Waits until a field of an object is so.
+    /// Waits until a field of an object has this value.
     pub async fn field_is(&self, at: &At, pointer: &str, expected: Value) {
         let what = format!("{} {} {pointer} is {expected}", at.1, at.3);
         self.until(&what, || async {
@@ -276,7 +276,7 @@ impl Bed {
             .await;
     }
 
-    /// Waits until the server lists a kind among what it has: it may serve one some time before.
+    /// Waits until discovery lists a kind. The server may serve the kind some time earlier.
     pub async fn listed(&self, group: &str, kind: &str) {
         let discovery = Discovery::new(self.client.clone());
         self.until(&format!("{kind} of {group} is listed"), || async {
@@ -295,12 +295,12 @@ impl Bed {
         self.get(at).await.unwrap()
     }
 
-    /// Makes or changes a Thing.
+    /// Creates or updates a Thing.
     pub async fn thing(&self, name: &str, spec: Value) {
         self.put(thing(name).with(json!({"spec": spec}))).await;
     }
 
-    /// Waits until a Thing stands so, about its present spec: `State/Reason`. Its status.
+    /// Waits until a Thing's current generation has this `State/Reason`, and returns its status.
     pub async fn stands(&self, name: &str, expected: &str) -> Value {
         self.stands_in(&thing(name), expected).await
     }
@@ -328,7 +328,7 @@ impl Bed {
         }
     }
 
-    /// Waits until a Thing is ready, and stays so for a moment: then it has taken its second look.
+    /// Waits until a Thing is ready, and returns its status.
     pub async fn ready(&self, name: &str) -> Value {
         self.stands(name, "Ready/Ready").await
     }
@@ -341,13 +341,13 @@ impl Bed {
             .await;
     }
 
-    /// How a Thing has stood so far.
+    /// The `State/Reason` values that a Thing has had, in order.
     pub fn history(&self, name: &str) -> Vec<String> {
         let all = self.histories.lock().unwrap();
         all.get(name).cloned().unwrap_or_default()
     }
 
-    /// Waits until a Thing has stood like this, one after the other.
+    /// Waits until a Thing has exactly this history.
     pub async fn went(&self, name: &str, expected: &[&str]) {
         self.until(&format!("{name} has gone {expected:?}"), || async {
             self.history(name) == expected
@@ -355,7 +355,7 @@ impl Bed {
         .await;
     }
 
-    /// Watches how all Things stand, one after the other.
+    /// Watches all Things, and records their histories.
     fn record(&self) {
         let (client, histories) = (self.client.clone(), Arc::clone(&self.histories));
         let api = Api::<DynamicObject>::namespaced_with(client, WORK, &thing("").resource());
@@ -386,7 +386,7 @@ impl Bed {
         });
     }
 
-    /// Events about a Thing: type, reason, note, annotations.
+    /// The events about a Thing.
     pub async fn events(&self, name: &str) -> Vec<Value> {
         let all = self
             .list("events.k8s.io/v1", "Event")
@@ -424,7 +424,7 @@ fn stand(object: &Value) -> String {
     )
 }
 
-/// A condition of a status; null when it is not there.
+/// A condition of a status, or null.
 pub fn condition(status: &Value, type_: &str) -> Value {
     let all = status["conditions"].as_array().cloned().unwrap_or_default();
     all.into_iter()
@@ -432,7 +432,7 @@ pub fn condition(status: &Value, type_: &str) -> Value {
         .unwrap_or_default()
 }
 
-/// What a Thing says.
+/// The message of the Ready condition.
 pub fn message(status: &Value) -> String {
     condition(status, "Ready")["message"]
         .as_str()

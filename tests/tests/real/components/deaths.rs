@@ -1,4 +1,4 @@
-//! An operator dies at any moment, and the next one goes on: nothing is orphaned, nothing is done twice.
+//! The operator crashes at any moment, and the next one continues. Nothing is orphaned or done twice.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -12,14 +12,14 @@ use super::Case;
 use super::bed::{At, Bed, a_client};
 use super::thing::controller;
 
-/// Objects of the component: enough for a death among them.
+/// The number of objects in the component. It is high enough for a crash to hit the middle of a pass.
 const MANY: usize = 150;
 
 pub fn all() -> Vec<Case> {
     cases![deaths_orphan_nothing, what_could_not_be_made_is_known,]
 }
 
-/// An operator that can be killed: its tasks end where they are.
+/// An operator that can be killed, which aborts its tasks.
 struct Mortal(Option<Runtime>);
 
 impl Mortal {
@@ -59,11 +59,11 @@ fn thing(namespace: &str) -> At {
     )
 }
 
-/// The ConfigMaps of the component that there are, and whether each is in its inventory.
+/// The number of the component's ConfigMaps, and whether all are in its inventory.
 async fn there(bed: &Bed, namespace: &str) -> (usize, bool) {
     let at = At("v1", "ConfigMap", namespace.into(), String::new());
     let ours = ListParams::default().labels("things.parts.example.com/owner-id");
-    // The inventory is read after the objects: what is new among them is in it already.
+    // Read the inventory after the objects. An object must be in the inventory before it is created.
     let objects = bed.api(&at).list(&ours).await.unwrap().items;
     let inventory = bed.field(&thing(namespace), "/status/inventory").await;
     let inventory = inventory.as_array().cloned().unwrap_or_default();
@@ -88,7 +88,7 @@ async fn deaths_orphan_nothing(bed: &Bed) {
         } else {
             bed.put(spec(copies)).await;
         }
-        // It is killed when it has done a part of it.
+        // Kill the operator when it has done part of the work.
         let from = there(bed, namespace).await.0;
         let deadline = Instant::now() + Duration::from_secs(30);
         loop {

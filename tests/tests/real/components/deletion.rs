@@ -177,7 +177,7 @@ async fn references_that_are_missing(bed: &Bed) {
         bed.stands(name, "Pending/Retrying").await;
         bed.delete(&thing(name)).await;
     }
-    // One may be missing now; the other one is still needed.
+    // The first component may be deleted without its reference. The second one still needs it.
     bed.gone(&thing("lacks-may")).await;
     let status = bed
         .stands("lacks", "DeletionPending/DeletionRetrying")
@@ -251,7 +251,7 @@ async fn what_others_have_made_anew_is_let_go(bed: &Bed) {
     bed.ready("lost").await;
     let owner = json!({"metadata": {"labels": {"things.parts.example.com/owner-id": "somebody"}}});
     bed.delete(&thing("lost")).await;
-    // Before or after it is gone: it is not the component's any more, or never was.
+    // Whether this comes before or after the object's deletion, the object now belongs to somebody else.
     let taken = bed.try_put(at.with(owner)).await.is_ok();
     bed.gone(&thing("lost")).await;
     if taken && bed.get(&at).await.is_some() {
@@ -264,7 +264,7 @@ async fn what_others_have_made_anew_is_let_go(bed: &Bed) {
 }
 
 async fn one_that_never_began(bed: &Bed) {
-    // It has no finalizer yet, and so nothing to wait for.
+    // The component has no finalizer yet, so its deletion doesn't wait.
     bed.thing("never", json!({"config": {"name": "nowhere", "key": "a"}}))
         .await;
     bed.stands("never", "Pending/Retrying").await;
@@ -272,8 +272,8 @@ async fn one_that_never_began(bed: &Bed) {
     bed.gone(&thing("never")).await;
 }
 
-/// Whether anybody uses what nobody serves can't be told. Such an API stops the cluster from removing namespaces: this
-/// case is alone.
+/// The controller can't tell whether an unavailable API is in use. Such an API also blocks the deletion of namespaces,
+/// so this case runs alone.
 pub async fn an_api_without_a_server(bed: &Bed) {
     let served = At(
         "apiregistration.k8s.io/v1",

@@ -1,4 +1,4 @@
-//! Bad input: a condition that says what to do, nothing lost, and no other component the worse for it.
+//! Bad input causes a condition that says what to do. Nothing is lost, and other components are unaffected.
 
 use serde_json::{Value, json};
 
@@ -93,7 +93,7 @@ async fn objects_that_mean_nothing(bed: &Bed) {
         let status = bed.stands("bad", "Error/Error").await;
         let text = message(&status);
         assert!(!text.is_empty() && text.contains(words), "{words}: {text}");
-        // What was there stays, and is known.
+        // The existing object stays on the cluster and in the inventory.
         assert!(bed.get(&config_map("bad-good")).await.is_some(), "{words}");
         let known = status["inventory"].as_array().unwrap();
         assert!(
@@ -167,7 +167,7 @@ async fn too_much(bed: &Bed) {
 }
 
 async fn a_spec_that_is_none(bed: &Bed) {
-    // Its schema lets it pass; the operator can't read it.
+    // The schema accepts this spec, but the operator can't decode it.
     bed.thing("unread", json!({"timeoutMs": "soon"})).await;
     bed.thing(
         "beside",
@@ -193,7 +193,7 @@ async fn a_spec_that_is_none(bed: &Bed) {
 }
 
 async fn code_that_panics(bed: &Bed) {
-    // More of them than there are workers.
+    // More panics than the controller has workers.
     for n in 0..10 {
         bed.thing(
             &format!("panics-{n}"),

@@ -1,4 +1,4 @@
-//! What controllers in this process log.
+//! Captures the log of the controllers in this process.
 
 use std::fmt::{Debug, Write};
 use std::sync::{Mutex, Once, PoisonError};
@@ -46,7 +46,7 @@ pub fn start() {
     TEXT.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
-/// All of it.
+/// The whole log.
 pub fn text() -> String {
     TEXT.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }

@@ -1,4 +1,4 @@
-//! Policies: whose objects are taken over, when and how they are changed, what becomes of them.
+//! The policies for adoption, reconciliation, updates and deletion.
 
 use serde_json::{Value, json};
 
@@ -37,11 +37,11 @@ async fn owner(bed: &Bed, at: &At) -> String {
 async fn adoption(bed: &Bed) {
     let at = |name: &str| config_map(name);
     let data = json!({"data": {"a": "user"}});
-    // Another component's.
+    // These objects belong to another component.
     let theirs = ["adopt-o1", "adopt-o2", "adopt-o3"].map(|name| at(name).with(data.clone()));
     bed.thing("adopt-other", json!({"objects": theirs})).await;
     bed.ready("adopt-other").await;
-    // policy, object that is there, and what comes of it: an error, or whose it is.
+    // Each row has a policy, an existing object, its owner, and the expected error.
     let rows = [
         ("if-unowned", "adopt-u1", "nobody's", None),
         (
@@ -92,14 +92,14 @@ async fn adoption(bed: &Bed) {
                     "user",
                     "{policy} {whose}"
                 );
-                // Nor does it go with who could not have it.
+                // Deleting the component doesn't delete an object that it failed to adopt.
                 bed.delete(&thing(&name)).await;
                 bed.gone(&thing(&name)).await;
                 assert!(bed.get(&at(object)).await.is_some());
             }
         }
     }
-    // What a controller owns is that one's.
+    // An object with a controller reference is not adopted.
     let set = At("apps/v1", "ReplicaSet", WORK.into(), "nobody".into());
     let labels = json!({"app": "nobody"});
     let spec = json!({"replicas": 0, "selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels},
@@ -129,7 +129,7 @@ async fn drift_is_put_right(bed: &Bed) {
     bed.ready("drift").await;
     bed.patch(&at, json!({"data": {"a": "2"}})).await;
     bed.field_is(&at, "/data/a", json!("1")).await;
-    // Somebody takes our label off, or the object away.
+    // Remove the owner label, and then delete the object.
     bed.patch(
         &at,
         json!({"metadata": {"labels": {"things.parts.example.com/owner-id": null}}}),
@@ -208,7 +208,7 @@ async fn what_is_applied_once(bed: &Bed) {
 }
 
 async fn update(bed: &Bed) {
-    // policy, and what stays of a finalizer, a label and a value that others have set.
+    // Each row has a policy, and the label and data value that must remain of another client's edit.
     for (policy, label, value) in [
         ("replace", Value::Null, Value::Null),
         ("ssa-merge", json!("x"), json!("theirs")),
@@ -239,7 +239,7 @@ async fn update(bed: &Bed) {
             .await;
         bed.ready(&at.3).await;
     }
-    // A Service keeps what the server has given it.
+    // A Service keeps its allocated cluster IP.
     let service = At("v1", "Service", WORK.into(), "update-service".into());
     let spec = |port: u16| json!({"objects": [service.with(json!({"spec": {"ports": [{"port": port}]}}))]});
     bed.thing("update-service", spec(80)).await;
@@ -260,7 +260,7 @@ async fn recreate(bed: &Bed) {
     bed.thing("recreate", spec("1")).await;
     bed.ready("recreate").await;
     let uid = bed.field(&at, "/metadata/uid").await;
-    // Nor is a change of somebody else's a reason to take it down.
+    // Drift is corrected without recreating the object.
     let note = "/metadata/annotations/note";
     bed.patch(
         &at,
@@ -269,7 +269,7 @@ async fn recreate(bed: &Bed) {
     .await;
     bed.field_is(&at, note, json!("ours")).await;
     assert_eq!(bed.field(&at, "/metadata/uid").await, uid);
-    // No interval is a reason to take it down.
+    // The reapply interval doesn't recreate the object either.
     bed.reconciled_again("recreate", 6).await;
     assert_eq!(bed.field(&at, "/metadata/uid").await, uid);
     bed.thing("recreate", spec("2")).await;
@@ -279,7 +279,8 @@ async fn recreate(bed: &Bed) {
 }
 
 async fn what_becomes_of_objects(bed: &Bed) {
-    // policy: whether it stays when it is redundant, and when the component goes.
+    // Each row has a policy, whether the object stays when it is removed from the component, and whether it stays when
+    // the component is deleted.
     let rows = [
         ("delete", false, false),
         ("orphan", true, true),
@@ -340,7 +341,7 @@ async fn missing_namespaces(bed: &Bed) {
         0,
         "nothing is wrong"
     );
-    // It was not the component's, and stays.
+    // The namespace doesn't belong to the component, so it stays.
     bed.delete(&thing("made")).await;
     bed.gone(&thing("made")).await;
     assert!(bed.get(&at("made-for-it")).await.is_none());
@@ -349,7 +350,7 @@ async fn missing_namespaces(bed: &Bed) {
             .await
             .is_null()
     );
-    // An object without a namespace comes into the component's, or where its settings say.
+    // An object without a namespace gets the one in the component's settings, or else the component's own.
     let bare = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}});
     bed.thing(
         "placed",
@@ -403,7 +404,7 @@ async fn the_reapply_interval(bed: &Bed) {
     was_processing_once(bed, "again").await;
 }
 
-/// That happens whenever reconciles are further apart than the interval.
+/// This happens whenever reconciles are further apart than the reapply interval.
 async fn a_reapply_in_every_reconcile(bed: &Bed) {
     let object = config_map("always").treated(
         &[("update-policy", "ssa-merge")],
@@ -462,7 +463,7 @@ async fn what_can_not_be_replaced_is_reapplied(bed: &Bed) {
     bed.gone(&thing("task")).await;
 }
 
-/// A Deployment's controller keeps a revision in its annotations: taken off, it would be under way again.
+/// The Deployment controller keeps a revision in an annotation. Removing it would make the Deployment progress again.
 async fn what_the_cluster_keeps_there_stays(bed: &Bed) {
     let at = At("apps/v1", "Deployment", WORK.into(), "served".into());
     let labels = json!({"app": "served"});
@@ -490,7 +491,7 @@ async fn what_the_cluster_keeps_there_stays(bed: &Bed) {
     bed.gone(&thing("served")).await;
 }
 
-/// Its volume's name is in its spec by now, and may not change any more.
+/// A bound claim has its volume's name in its spec, and that field is immutable.
 async fn a_claim_that_is_bound(bed: &Bed) {
     let volume = At("v1", "PersistentVolume", String::new(), "a-disk".to_owned());
     let size = json!({"storage": "1Gi"});
@@ -514,7 +515,7 @@ async fn a_claim_that_is_bound(bed: &Bed) {
     assert_eq!(bed.field(&claim, "/spec/volumeName").await, "a-disk");
 }
 
-/// Recreate makes room for our own.
+/// The update policy `recreate` applies only to the component's own objects.
 async fn nobodys_object_is_not_taken_down(bed: &Bed) {
     let at = config_map("immutable");
     bed.put(at.with(json!({"data": {"a": "theirs"}, "immutable": true})))

@@ -1,4 +1,4 @@
-//! Once all is as it is to be: no writes, and no secret anywhere that is not to have it.
+//! An idle controller writes nothing, and no Secret's value leaks.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use super::thing::{asked, controller, reconciles};
 /// A controller is at rest if it writes nothing during this many reconciles of the Thing `varied`.
 const QUIET: usize = 14;
 
-/// Mutating requests so far. Events are news of what was written, and come a little later.
+/// The write counters. They exclude events, which follow other writes with a delay.
 fn writes(registry: &Registry) -> Vec<String> {
     let families = registry.gather();
     let requests = families
@@ -61,7 +61,7 @@ async fn settled(registry: &Registry) -> Vec<String> {
     seen
 }
 
-/// Kinds whose objects are not stored as they are sent.
+/// Objects that the API server changes when it stores them.
 fn varied() -> Vec<Value> {
     let at = |version, kind| At(version, kind, WORK.into(), "varied".into());
     let labels = json!({"app": "varied"});
@@ -84,7 +84,7 @@ pub async fn nothing_is_written_at_rest(bed: &Bed) {
     )
     .await;
     bed.ready("varied").await;
-    // What the server refuses is tried again: that is a write.
+    // Delete the Thing whose object is rejected, because each retry is a write.
     bed.delete(&thing("quoted")).await;
     bed.gone(&thing("quoted")).await;
     let before = settled(&bed.registry).await;
@@ -130,7 +130,7 @@ pub async fn no_secret_is_told(bed: &Bed) {
         assert!(!all.is_empty(), "{kind}");
         for mut object in all {
             if kind == "Thing" {
-                // One holds it in its spec.
+                // One Thing has the value in its own spec.
                 object["spec"] = Value::Null;
                 object["metadata"]["annotations"] = Value::Null;
             }

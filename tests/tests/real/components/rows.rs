@@ -51,7 +51,7 @@ async fn from_first_seen_to_ready(bed: &Bed) {
         bed.field(&thing("first"), "/metadata/finalizers/0").await,
         "things.parts.example.com/finalizer"
     );
-    // One look at once, perhaps one more that was due anyway, and then none before the requeue interval.
+    // One reconcile follows at once, and perhaps one that was already due. The next comes after the requeue interval.
     let looks = || {
         asked("first")
             .iter()
@@ -112,7 +112,7 @@ async fn what_is_missing_is_waited_for(bed: &Bed) {
         "Ready/Ready",
     ];
     bed.went("waits", &expected).await;
-    // It goes again: what stands stays, and the clock starts.
+    // Delete the Secret again. The applied objects stay, and the timeout starts.
     bed.delete(&secret).await;
     let status = bed.stands("waits", "Pending/Retrying").await;
     assert!(status["processingSince"].is_string() && status["processingDigest"].is_string());
@@ -211,7 +211,7 @@ async fn another_digest_starts_anew(bed: &Bed) {
         })
         .await;
     }
-    // What is no change of what it comes to is none of the digest.
+    // Metadata that doesn't affect the objects doesn't change the digest.
     let noise = json!({"metadata": {"labels": {"a": "b"},
         "annotations": {"windlass.dev/note": "x", "kubectl.kubernetes.io/last-applied-configuration": "{}"}}});
     bed.patch(&thing("anew"), noise).await;
@@ -246,14 +246,14 @@ async fn a_timeout_and_its_end(bed: &Bed) {
         "{}",
         message(&status)
     );
-    // The work goes on.
+    // The controller keeps working after the timeout.
     bed.part_is("late", true).await;
     let status = bed.ready("late").await;
     assert_eq!(
         (condition(&status, "Stalled"), status.get("processingSince")),
         (json!(null), None)
     );
-    // Row 13: what was ready and no longer is has its time, too.
+    // The timeout also applies to a component that was ready before.
     bed.part_is("late", false).await;
     let status = bed.stands("late", "Processing/Processing").await;
     assert!(status["processingSince"].is_string());
@@ -267,7 +267,7 @@ async fn a_timeout_and_its_end(bed: &Bed) {
 }
 
 async fn a_timeout_between_two_tries(bed: &Bed) {
-    // The next try is in ten minutes; the timeout is told when it comes.
+    // The next retry is in ten minutes, but the timeout is reported on time.
     bed.thing(
         "between",
         json!({"fails": "passing: come back later", "timeoutMs": 8000, "retryMs": 600_000}),
@@ -296,7 +296,7 @@ async fn errors_of_a_generator(bed: &Bed) {
     bed.thing("errs", json!({"fails": null, "timeoutMs": 60_000}))
         .await;
     bed.ready("errs").await;
-    // The retry interval counts from one try to the next.
+    // The retry interval is the time between two attempts.
     bed.thing(
         "tries",
         json!({"fails": "passing: not yet", "retryMs": 300}),
@@ -307,7 +307,7 @@ async fn errors_of_a_generator(bed: &Bed) {
     })
     .await;
     bed.stands("tries", "Pending/Retrying").await;
-    // Hooks count as the generator does.
+    // Errors of hooks are treated like those of the generator.
     bed.thing("hooked", json!({"stopsAt": "PreReconcile"}))
         .await;
     assert_eq!(

@@ -17,7 +17,7 @@ impl Drop for Operator {
     }
 }
 
-/// Tests lie in target/PROFILE/deps, examples in target/PROFILE/examples.
+/// Tests are in target/PROFILE/deps, and examples in target/PROFILE/examples.
 fn program() -> PathBuf {
     let mut path = std::env::current_exe().unwrap();
     path.pop();
@@ -38,7 +38,7 @@ fn the_readme_holds_it() {
     assert!(readme.contains(&format!("```rust\n{program}```\n")));
 }
 
-/// What a site refers to may go first: its objects go all the same.
+/// The Site's ConfigMap may be deleted before the Site. That must not block the deletion.
 async fn a_whole_namespace_may_go(bed: &Bed) {
     let namespace = At("v1", "Namespace", String::new(), "of-sites".into());
     let at = |version, kind, name: &str| At(version, kind, "of-sites".into(), name.into());
@@ -112,7 +112,7 @@ pub async fn the_example_lives(bed: &Bed, kubeconfig: &Path) {
         "it was not the site's"
     );
     a_whole_namespace_may_go(bed).await;
-    // It ends when it is asked to.
+    // The operator exits cleanly on SIGTERM.
     let pid = operator.0.id().to_string();
     assert!(
         Command::new("kill")

@@ -1,4 +1,4 @@
-//! A kind whose spec holds the very objects that it comes to, and says how it is to be treated.
+//! A component whose spec contains its objects and its settings.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -22,7 +22,7 @@ use windlass_component::{
 };
 use windlass_status::Digest;
 
-/// What labels, annotations and the finalizer begin with.
+/// The prefix of labels, annotations and the finalizer.
 pub const RECONCILER: &str = "things.parts.example.com";
 
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
@@ -66,7 +66,7 @@ pub struct ThingSpec {
 pub struct ThingStatus {
     #[serde(flatten)]
     framework: ComponentStatus,
-    /// What a hook says.
+    /// Set by a hook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     note: Option<String>,
 }
@@ -83,7 +83,7 @@ impl AsMut<ComponentStatus> for ThingStatus {
     }
 }
 
-/// Who holds a Lease; without a name, that of the component.
+/// A reference to the holder of a Lease. An empty name means the component's name.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 pub struct Holder {
     lease: String,
@@ -147,7 +147,8 @@ impl Component for Thing {
     }
 }
 
-/// What generators and hooks were asked, by component: the state that they saw, or the moment.
+/// The calls of the generator and the hooks, by component. Each entry is the state that the generator saw, or the
+/// hook's moment.
 static ASKED: Mutex<Option<HashMap<String, Vec<String>>>> = Mutex::new(None);
 
 fn note_asked(name: &str, what: String) {
@@ -156,7 +157,7 @@ fn note_asked(name: &str, what: String) {
     all.entry(name.to_owned()).or_default().push(what);
 }
 
-/// What was asked for a component so far.
+/// The recorded calls for a component.
 pub fn asked(name: &str) -> Vec<String> {
     let all = ASKED.lock().unwrap_or_else(PoisonError::into_inner);
     let all = all.as_ref().and_then(|all| all.get(name).cloned());
@@ -183,7 +184,7 @@ fn objects(of: &Context<'_, Thing>) -> Result<Vec<Value>, Error> {
         state.map_or("none", |state| state.as_str()).to_owned(),
     );
     match spec.fails.as_deref().map(|text| text.split_once(": ")) {
-        // A panic, without the noise of one.
+        // Panics without printing a message.
         Some(Some(("panic", text))) => std::panic::resume_unwind(Box::new(text.to_owned())),
         Some(Some(("passing", text))) => return Err(Error::retriable(text, None)),
         Some(Some((_, text))) => return Err(Error::Failed(text.to_owned())),
@@ -228,7 +229,7 @@ fn hook(moment: Moment) -> Hook<Thing> {
     })
 }
 
-/// The operator of Things of a namespace.
+/// The controller of the Things in a namespace.
 pub fn controller(client: Client, namespace: &str) -> Controller<Thing> {
     let all = [
         Moment::PostRead,

@@ -1,4 +1,4 @@
-//! The order in which objects come and go.
+//! The order in which objects are applied and deleted.
 
 use serde_json::{Value, json};
 
@@ -52,7 +52,7 @@ async fn a_kind_and_an_instance_of_it(bed: &Bed) {
     bed.thing("kinds", json!({"objects": objects})).await;
     bed.ready("kinds").await;
     let first = bed.there(&instance).await;
-    // One cannot go while the other stays.
+    // The CRD can't be removed while its instance stays.
     bed.thing("kinds", json!({"objects": [instance.with(json!({}))]}))
         .await;
     let status = bed.stands("kinds", "Error/Error").await;
@@ -96,7 +96,7 @@ async fn what_others_mount_comes_first(bed: &Bed) {
     bed.ready("ordered").await;
     let mut versions = std::collections::HashMap::new();
     for kind in names {
-        // Nobody has changed them since they were made.
+        // The objects are unchanged, so their resourceVersions show the order of creation.
         let version = bed.field(&at(kind), "/metadata/resourceVersion").await;
         versions.insert(kind, version.as_str().unwrap().parse::<u64>().unwrap());
     }

@@ -1,4 +1,4 @@
-//! What is in the manifests.
+//! Checks of the manifests that need no cluster.
 
 use serde_json::Value;
 use windlass_tests::programs::kustomize;
@@ -28,7 +28,7 @@ fn no_write_right_has_a_wildcard() {
     );
     for rule in roles
         .iter()
-        // The networking agents' kinds are another project's: see below.
+        // The agents' role has wildcards for the networking kinds of another project. It is checked below.
         .filter(|role| role["metadata"]["name"] != "windlass-hub-agents")
         .flat_map(|role| role["rules"].as_array().unwrap())
     {

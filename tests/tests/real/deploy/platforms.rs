@@ -1,4 +1,4 @@
-//! What the guard rails leave to the other software of a cluster.
+//! The guard rails must not block the other software on the hub cluster.
 
 use serde_json::{Value, json};
 use windlass_tests::programs::{built, run};

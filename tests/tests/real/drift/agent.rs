@@ -28,7 +28,7 @@ pub fn drift_from_the_time_of_an_agent_stays(fleet: &Fleet) {
     app.config("hub", "c", &json!({"rate": "1"}));
     app.place("whenToApply: IfNotDrifted");
     app.expect(&["Applied False", "FoundDrifts c", "drift c /data/rate 1 2"]);
-    // A change of the mode waits for this digest.
+    // A migration between delivery modes waits for this digest.
     let record = fleet.get(MEMBER, "appliedworks moved-work", "{.status.digest}");
     assert_eq!(record.find('/'), Some(64), "{record}");
     fleet.kubectl("hub", "delete cm c -n moved");

@@ -66,7 +66,7 @@ pub fn ignored_fields_are_left_to_the_cluster(fleet: &Fleet) {
     place("");
     has("2bbb");
 
-    // A field counts only while its manager owns it.
+    // A field is ignored only while the named manager owns it.
     app.edit("listed", &json!({"tuned": "x"}));
     app.wait_for("cm listed", "{.data.tuned}", "2");
 

@@ -80,7 +80,7 @@ pub fn an_undone_rollout_is_drift(fleet: &Fleet) {
         "drift d /spec/template/spec/containers/0/image app:2 app:1",
     ];
     app.expect(&lines);
-    // Another rule is not another manifest.
+    // Changing an ignore rule doesn't count as a new manifest.
     ignore("/spec/paused");
     app.config("hub", "c", &json!({"k": "1"}));
     app.wait_for("cm c", "{.data.k}", "1");

@@ -65,7 +65,7 @@ impl Cell {
         )
     }
 
-    /// What the status says about the objects that existed before.
+    /// The expected status lines for the objects that existed before.
     fn of_existing(&self) -> Vec<&'static str> {
         let (changed, extended) = (
             "diff changed /data/k hub member",
@@ -90,7 +90,7 @@ impl Cell {
         [of_changed, of_extended].concat()
     }
 
-    /// What the status says about the objects that were missing.
+    /// The expected status lines for the objects that were missing.
     fn of_new(&self) -> Vec<&'static str> {
         if self.type_ == REPORT {
             return vec![

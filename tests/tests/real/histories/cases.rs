@@ -10,7 +10,7 @@ pub const ENVELOPE: &str = "placement.kubernetes-fleet.io/v1beta1 ResourceEnvelo
 const AVAILABLE: [&str; 1] = ["Available True"];
 const WEBHOOKS: &str = "validatingwebhookconfigurations";
 
-/// Places the namespace and what other selectors choose.
+/// Places the namespace, and the objects that `more` selects.
 pub fn place(app: App<'_>, more: &[Value]) {
     let namespace = json!({"group": "", "version": "v1", "kind": "Namespace", "name": app.name});
     let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
@@ -146,7 +146,7 @@ pub fn a_key_that_leaves_string_data_is_removed(fleet: &Fleet) {
             json!({"new": secret("new", texts.clone()), "earlier": secret("earlier", texts)});
         app.put("hub", ENVELOPE, "e", json!({"data": data}));
     };
-    // Earlier releases sent stringData as it is.
+    // Earlier releases sent `stringData` unchanged.
     let earlier = secret("earlier", json!({"user": "a", "older": "b"})).to_string();
     let apply = "apply --server-side --field-manager=work-api-agent -f -";
     fleet.try_kubectl(MEMBER, apply, Some(&earlier)).unwrap();

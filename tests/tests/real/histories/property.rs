@@ -70,7 +70,7 @@ pub fn every_history_ends_with_the_manifest(fleet: &Fleet) {
                 .iter()
                 .find(|live| live["metadata"]["name"] == case.manifest["metadata"]["name"]);
             let live = content(live.unwrap());
-            // These tools add to what the hub has placed, and an addition that is in nobody's way stays.
+            // These tools add fields to the placed object, and an addition stays unless it conflicts.
             let may_add = case.when == When::After && case.tool.starts_with("apply");
             let is_right = live == *expected || may_add && contains(&live, expected);
             (!is_right).then(|| {
@@ -181,7 +181,7 @@ fn edit(fleet: &Fleet, object: &Value) {
         .unwrap();
 }
 
-/// What the cluster makes of the manifests if they have no history.
+/// The objects that the API server would create from the manifests, without any history.
 fn as_created(fleet: &Fleet, cases: &[Case]) -> Vec<Value> {
     let renamed = cases.iter().map(|case| {
         let mut object = case.manifest.clone();

@@ -1,4 +1,4 @@
-//! Random variants of objects. Two variants of a kind choose differently, but neither only adds to the other.
+//! Random variants of objects. Two variants of a kind differ in their choices, but neither is a superset of the other.
 
 use serde_json::{Value, json};
 

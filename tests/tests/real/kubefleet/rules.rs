@@ -1,12 +1,12 @@
-//! By which snapshots a KubeFleet hub counts a placement as unchanged: written down anew, on plain JSON, so that a
-//! mistake of the product's is not made twice.
+//! The rules by which a KubeFleet hub considers a snapshot up to date. They are implemented independently, on plain
+//! JSON, so that a bug in the product isn't repeated here.
 
 use k8s_openapi::ByteString;
 use serde_json::Value;
 use windlass_status::digest::Digest;
 use windlass_tests::Fleet;
 
-/// Text of an object with its keys sorted.
+/// Serializes a value with sorted keys.
 fn sorted(value: &Value) -> String {
     match value {
         Value::Array(items) => {
@@ -35,8 +35,8 @@ fn selected(fleet: &Fleet, what: &str) -> String {
     sorted(&object)
 }
 
-/// Whether a KubeFleet hub takes a ClusterResourcePlacement's latest resource snapshot for one of these objects, which
-/// are in its order.
+/// Whether KubeFleet would consider a ClusterResourcePlacement's latest resource snapshot to match these objects. They
+/// must be in KubeFleet's order.
 pub fn is_latest_of(fleet: &Fleet, placement: &str, objects: &[&str]) -> bool {
     let objects: Vec<String> = objects.iter().map(|what| selected(fleet, what)).collect();
     let text = format!("{{\"selectedResources\":[{}]}}", objects.join(","));
@@ -45,14 +45,15 @@ pub fn is_latest_of(fleet: &Fleet, placement: &str, objects: &[&str]) -> bool {
     *hash == Digest::of_bytes(text.as_bytes()).to_string()
 }
 
-/// Whether it takes the latest policy snapshot for one of this policy, written as Go writes it.
+/// Whether KubeFleet would consider the latest policy snapshot to match this policy. The policy must be serialized as
+/// in Go.
 pub fn is_policy_of(fleet: &Fleet, placement: &str, policy: &str) -> bool {
     let hash = latest(fleet, "csps", placement)["spec"]["policyHash"].clone();
     let ByteString(hash) = serde_json::from_value(hash).unwrap();
     hash == Digest::of_bytes(policy.as_bytes()).to_string().as_bytes()
 }
 
-/// The snapshot that has the label of the latest, of which there has to be one.
+/// The snapshot that is labelled as the latest. There must be exactly one.
 pub fn latest(fleet: &Fleet, kind: &str, placement: &str) -> Value {
     let of = format!("kubernetes-fleet.io/parent-CRP={placement}");
     let list = format!("get {kind} -l {of},kubernetes-fleet.io/is-latest-snapshot=true -o json");

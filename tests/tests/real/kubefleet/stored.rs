@@ -1,15 +1,15 @@
-//! Objects that a KubeFleet hub and its agents have stored, loaded into another one's API server.
+//! Loads the objects that a KubeFleet hub and its agents have stored into another API server.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use windlass_tests::Fleet;
 
-/// One object a line: five ClusterResourcePlacements and two ResourcePlacements on three clusters with agents, as
-/// KubeFleet left them. Taken from a fleet of its own, without what the server sets.
+/// One object per line, as KubeFleet left them: five ClusterResourcePlacements and two ResourcePlacements on three
+/// clusters with agents. They come from a dedicated fleet, without server-set fields.
 const OBJECTS: &str = include_str!("objects.jsonl");
 
-/// Objects by `Kind namespace/name`, without what every write changes.
+/// Objects by `Kind namespace/name`, without `resourceVersion` and `managedFields`.
 pub type Objects = BTreeMap<String, Value>;
 
 pub fn objects() -> Vec<Value> {
@@ -30,7 +30,7 @@ pub fn name_of(object: &Value) -> String {
     }
 }
 
-/// Creates everything anew: owners first, since UIDs change; then the statuses, as those who wrote them did.
+/// Creates all objects, owners first because UIDs change. Then it writes their statuses.
 pub fn load(fleet: &Fleet) {
     let mut left = objects();
     let mut uids: BTreeMap<String, Value> = BTreeMap::new();
@@ -41,7 +41,7 @@ pub fn load(fleet: &Fleet) {
             let uid = |owner: &Value| owner["uid"].as_str().unwrap().to_owned();
             owners.into_iter().flatten().map(uid).collect()
         };
-        // Some namespaces are owned, too, and what lies in them comes after them.
+        // Some namespaces have owners, too. Their objects must wait for them.
         let namespaces: BTreeSet<String> = left
             .iter()
             .filter(|object| object["kind"] == "Namespace")
@@ -89,7 +89,7 @@ pub fn load(fleet: &Fleet) {
     );
 }
 
-/// Sends objects; what became of them, in their order.
+/// Sends objects with kubectl, and returns the stored objects in the same order.
 fn send(fleet: &Fleet, how: &str, objects: &[Value]) -> Vec<Value> {
     let list = json!({"apiVersion": "v1", "kind": "List", "items": objects});
     let told = fleet.try_kubectl("hub", how, Some(&list.to_string()));
@@ -98,19 +98,19 @@ fn send(fleet: &Fleet, how: &str, objects: &[Value]) -> Vec<Value> {
     stream.collect::<Result<_, _>>().unwrap()
 }
 
-/// What is created is of generation 1; whatever speaks of the present generation comes to speak of that. Takes the
-/// status out.
+/// Removes the object's status and returns it. A new object has generation 1, so references to the current generation
+/// become 1, too.
 fn of_first_generation(object: &mut Value) -> Option<Value> {
     let generation = object["metadata"]["generation"].clone();
     if let Some(meta) = object["metadata"].as_object_mut() {
         meta.remove("generation");
     }
-    // A policy snapshot tells the generation of its placement, and all are of the present one.
+    // A policy snapshot records its placement's generation. In this data, that is always the current one.
     let of_placement = "/metadata/annotations/kubernetes-fleet.io~1CRP-generation";
     if let Some(told) = object.pointer_mut(of_placement) {
         *told = json!("1");
     }
-    // Heartbeats are rare enough not to be missed.
+    // With a long period, the missing heartbeats go unnoticed.
     if object["spec"].get("heartbeatPeriodSeconds").is_some() {
         object["spec"]["heartbeatPeriodSeconds"] = json!(600);
     }
@@ -141,7 +141,7 @@ fn now() -> String {
     now.unwrap().to_string()
 }
 
-/// All objects of the kinds that were loaded, as they are now.
+/// The current objects of all kinds that were loaded.
 pub fn now_stored(fleet: &Fleet) -> Objects {
     let mut kinds: Vec<String> = objects()
         .iter()
@@ -168,7 +168,7 @@ pub fn now_stored(fleet: &Fleet) -> Objects {
         .collect()
 }
 
-/// What is different: `Kind namespace/name: path, path`; of an object that came or went only that.
+/// Lists the differences as `Kind namespace/name: path, path`. An added object is `new`, and a deleted one `gone`.
 pub fn changes(before: &Objects, after: &Objects) -> Vec<String> {
     let mut changes = Vec::new();
     for name in before

@@ -102,7 +102,7 @@ pub fn every_expression_has_data(cluster: &Cluster) {
         file("prometheus", "prometheus.yml"),
         file("prometheus", "rules.yml"),
     );
-    // This Prometheus runs outside the cluster, and is in a hurry.
+    // This Prometheus runs outside the cluster, with short intervals.
     config["scrape_configs"][0]["kubernetes_sd_configs"][0]["kubeconfig_file"] =
         json!(cluster.fleet.kubeconfig("hub"));
     config["global"] = json!({"scrape_interval": "2s", "evaluation_interval": "2s"});

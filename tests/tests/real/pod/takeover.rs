@@ -152,7 +152,7 @@ fn install_kubefleet(cluster: &Cluster) {
     cluster.run(super::ROLLED_OUT);
 }
 
-/// What agents and KubeFleet's hub act on. While it stays the same, nothing restarts on a member.
+/// The fields that agents and KubeFleet's hub act on. While they stay the same, nothing restarts on a member.
 fn delivered(cluster: &Cluster) -> Objects {
     let mut all = now_stored(&cluster.fleet);
     all.retain(|_, object| {

@@ -1,5 +1,5 @@
-//! `windlass drain`. Real servers take a while to remove an app, so that a drain can tell of it; simulated ones are done
-//! before it looks. The page's commands need kubectl, too.
+//! `windlass drain`. Real servers take a while to remove an app, so the drain can report its progress. Simulated ones
+//! finish before its first poll. The page's commands also need kubectl.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use windlass_tests::{Fleet, eventually, root};
 
 use super::apps::{app, budget, is_whole, place};
 
-/// What a namespaced placement places on one cluster.
+/// A ConfigMap, and a namespaced placement that puts it on one cluster.
 const OWN: &str = "
 {apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: own}}
 ---
@@ -31,7 +31,7 @@ fn drain_as(fleet: &Fleet, hub: &Path, more: &[&str]) -> Result<String, String> 
     fleet.windlass(&args)
 }
 
-/// An account that may do what its ClusterRole says.
+/// An account with too few rights for a drain.
 const DRAINER: &str = "
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: drainer, namespace: fleet-system}}
 ---
@@ -49,7 +49,8 @@ rules:
 - {apiGroups: [placement.kubernetes-fleet.io], resources: [clusterresourceplacements], verbs: [get, list]}
 ";
 
-/// Who may not evict does not cordon either. The account, with the rights that the page names.
+/// A user who may not evict doesn't cordon the cluster either. Then grants the documented rights, and returns the
+/// account's kubeconfig.
 fn without_rights_nothing_is_done(fleet: &Fleet) -> PathBuf {
     fleet.apply("hub", DRAINER);
     let account = fleet.account("drainer");

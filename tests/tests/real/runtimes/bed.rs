@@ -1,27 +1,27 @@
-//! A cluster with the operator on it, and what is asked of both.
+//! The fixture: a cluster with the operator, and helpers for both.
 
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, HubProcess, eventually, root};
 
-/// The cluster.
+/// The name of the cluster.
 pub const PLANE: &str = "member-1";
-/// Where Runtimes are, unless a test says otherwise.
+/// The default namespace of Runtimes.
 pub const NAMESPACE: &str = "ai";
 
-/// How Runtimes stand, by the rows of the operator's table: ConfigurationValid, Progressing, Ready, Degraded, and
-/// what kstatus reads. Available is told apart.
+/// The expected conditions in each row of the operator's table (`crates/operator/src/evaluate.rs`): ConfigurationValid,
+/// Progressing, Ready, Degraded, and the one that kstatus reads. Available is checked separately.
 pub const CHECK_FAILED: &str = "Unknown/ReferenceCheckFailed False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
 pub const SECRET_MISSING: &str = "False/SecretNotFound False/ConfigurationInvalid False/ConfigurationInvalid True/ConfigurationInvalid Stalled/ConfigurationInvalid";
 pub const APPLY_FAILED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Stalled/ReconciliationFailed";
-/// Row 4 where it may get on by itself.
+/// Row 4 of the operator's table, when a retry may succeed.
 pub const CONTESTED: &str = "True/ReferencesResolved False/ReconciliationFailed False/ReconciliationFailed True/ReconciliationFailed Reconciling/ReconciliationFailed";
-/// Rows 5 and 11.
+/// Rows 5 and 11 of the operator's table.
 pub const PROGRESSING: &str = "True/ReferencesResolved True/DeploymentProgressing False/RuntimeNotReady False/AsExpected Reconciling/DeploymentProgressing";
 pub const AT_ZERO: &str =
     "True/ReferencesResolved False/ScaledToZero True/ScaledToZero False/AsExpected";
-/// Rows 7 and 10.
+/// Rows 7 and 10 of the operator's table.
 pub const PENDING: &str = "True/ReferencesResolved True/DeploymentGenerationPending False/RuntimeNotReady False/AsExpected Reconciling/DeploymentGenerationPending";
 pub const TOO_LATE: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ProgressDeadlineExceeded Stalled/ProgressDeadlineExceeded";
 pub const NO_PODS: &str = "True/ReferencesResolved False/DeploymentFailed False/DeploymentFailed True/ReplicaFailure Stalled/ReplicaFailure";
@@ -67,7 +67,7 @@ impl Bed {
         self.fleet.spawn_operator(PLANE, flags, &deadline)
     }
 
-    /// Tells the operator to end, which gives its lease back.
+    /// Sends SIGTERM to the operator, which then releases its lease.
     pub fn stop(&mut self) {
         let mut operator = self.operator.take().unwrap();
         operator.signal("TERM");
@@ -76,7 +76,7 @@ impl Bed {
         });
     }
 
-    /// Takes the rights on one resource from the operator's account; installing it gives them back.
+    /// Revokes the operator's rights on one resource. Installing the operator again restores them.
     pub fn take_right(&self, resource: &str) {
         let mut role = self.object("clusterrole windlass-operator");
         let rules = role["rules"].as_array_mut().unwrap();
@@ -97,7 +97,7 @@ impl Bed {
         self.fleet.get(PLANE, what, path)
     }
 
-    /// A Runtime in [`NAMESPACE`], with these fields of the spec over the usual ones.
+    /// Applies a Runtime in [`NAMESPACE`]. `fields` override those of the default spec.
     pub fn apply(&self, name: &str, fields: &Value) {
         self.apply_in(NAMESPACE, name, fields);
     }
@@ -131,7 +131,7 @@ impl Bed {
         conditions(&self.get(&format!("rt {name} -n {namespace}"), path))
     }
 
-    /// Waits until a Runtime of the latest generation stands like that.
+    /// Waits until a Runtime's current generation has these conditions.
     pub fn stands(&self, name: &str, expected: &str, available: &str) {
         self.stands_in(NAMESPACE, name, expected, available);
     }
@@ -149,7 +149,7 @@ impl Bed {
         });
     }
 
-    /// How a Runtime stands now.
+    /// A Runtime's current conditions.
     pub fn now(&self, name: &str) -> (String, String) {
         self.said(NAMESPACE, name)
     }
@@ -159,7 +159,7 @@ impl Bed {
         self.get(&format!("rt {name} -n {NAMESPACE}"), &path)
     }
 
-    /// Reasons of the events about a Runtime, oldest first; a Warning with `!` before it.
+    /// The reasons of the events about a Runtime, oldest first. Warnings start with `!`.
     pub fn events(&self, name: &str) -> Vec<String> {
         let events = self.object(&format!("events.events.k8s.io -n {NAMESPACE}"));
         let mut events: Vec<&Value> = events["items"].as_array().unwrap().iter().collect();
@@ -184,7 +184,7 @@ impl Bed {
         let mut looks = 0;
         eventually(&what, || {
             told = self.events(name);
-            // How many steps there are on the way depends on how fast the cluster is.
+            // The number of intermediate events depends on the cluster's speed.
             told.dedup();
             looks += 1;
             if looks % 100 == 0 {
@@ -194,7 +194,7 @@ impl Bed {
         });
     }
 
-    /// Does something while the cluster's own controllers stand still.
+    /// Runs `what` while the cluster's controllers are paused.
     pub fn without_controllers(&self, what: impl FnOnce()) {
         let name = format!("{PLANE}-controller-manager");
         self.fleet.control("pause", &name);
@@ -202,7 +202,7 @@ impl Bed {
         self.fleet.control("resume", &name);
     }
 
-    /// Waits until the operator has sent no mutating request for a while; which it has sent so far.
+    /// Waits until the operator has stopped writing, and returns its write counters.
     pub fn settled(&self) -> Vec<String> {
         let operator = self.operator.as_ref().unwrap();
         let mut seen = (operator.writes(), 0);
@@ -210,16 +210,16 @@ impl Bed {
             let now = operator.writes();
             seen.1 = if now == seen.0 { seen.1 + 1 } else { 0 };
             seen.0 = now;
-            // A look takes a tenth of a second at least.
+            // Each poll takes at least 100 ms.
             seen.1 >= 30
         });
         seen.0
     }
 
-    /// Notes all that Runtimes say from now on.
+    /// Records the conditions of all Runtimes from now on.
     pub fn recorder(&self) -> Recorder {
         let recorder = Recorder::start(&self.fleet);
-        // One that shows when the watch has begun.
+        // This Runtime shows when the watch has started.
         self.apply("watched", &json!({"replicas": 0}));
         eventually("the watch has begun", || {
             !recorder.said("watched").is_empty()
@@ -240,12 +240,12 @@ pub fn manifest(namespace: &str, name: &str, fields: &Value) -> Value {
         "metadata": {"name": name, "namespace": namespace}, "spec": spec})
 }
 
-/// A spec whose pods crash for ever.
+/// Pod metadata that makes the Pods crash in a loop.
 pub fn crashing() -> Value {
     json!({ "labels": { "stage": "crash-loop" } })
 }
 
-/// What conditions say, Available last; from `Type=Status/Reason` with blanks between.
+/// Parses space-separated `Type=Status/Reason` pairs. Returns the other conditions, and then Available.
 fn conditions(text: &str) -> (String, String) {
     let mut rest = Vec::new();
     let mut available = String::new();
@@ -263,7 +263,7 @@ fn conditions(text: &str) -> (String, String) {
     (rest.join(" "), available)
 }
 
-/// A watch on Runtimes, as a person would have one.
+/// A `kubectl get --watch` of Runtimes.
 pub struct Recorder {
     watch: Child,
     file: std::path::PathBuf,
@@ -287,7 +287,7 @@ impl Recorder {
         Self { watch, file }
     }
 
-    /// What a Runtime has said: generation, conditions, Available; without repetitions.
+    /// A Runtime's history, without repetitions. Each entry has the generation, the other conditions, and Available.
     pub fn said(&self, name: &str) -> Vec<(i64, String, String)> {
         let text = std::fs::read_to_string(&self.file).unwrap();
         let mut found: Vec<(i64, String, String)> = Vec::new();

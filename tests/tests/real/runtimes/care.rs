@@ -1,4 +1,4 @@
-//! What is put right, what is left alone, what ends with a Runtime, and what the operator may do.
+//! Drift correction, deletion, and the operator's rights.
 
 use serde_json::{Value, json};
 use windlass_tests::{Group, HubProcess, eventually, scenarios};
@@ -31,7 +31,7 @@ pub(super) fn tests() -> Group {
     .build()
 }
 
-/// A change of each kind, by a person, and where it shows.
+/// Manual edits: the kind, a patch, the path of the edited field, and its correct value.
 const DRIFT: [(&str, &str, &str, &str); 6] = [
     (
         "cm",
@@ -63,7 +63,7 @@ const DRIFT: [(&str, &str, &str, &str); 6] = [
         "{.spec.maxUnavailable}",
         "1",
     ),
-    // Without its label the operator's watch does not show it.
+    // Without this label, the object drops out of the operator's watch.
     (
         "svc",
         r#"{"metadata":{"labels":{"app.kubernetes.io/managed-by":null}}}"#,
@@ -106,7 +106,7 @@ fn drift_is_put_right(bed: &Bed) {
     somebody_who_does_not_give_in_is_told_of(bed);
 }
 
-/// As long as somebody else's version is left alone, the Runtime is not ready.
+/// While another client keeps changing the Deployment, the Runtime is not ready.
 fn somebody_who_does_not_give_in_is_told_of(bed: &Bed) {
     let what = format!("deploy drifting -n {NAMESPACE}");
     eventually("it is said that somebody else changes it", || {
@@ -118,8 +118,8 @@ fn somebody_who_does_not_give_in_is_told_of(bed: &Bed) {
     assert_eq!(bed.get(&what, "{.spec.replicas}"), "1");
 }
 
-/// A container and the host's network go, for they are not for others to add; a label that others have put on the
-/// Deployment stays as long as nothing else is wrong.
+/// The operator removes an added container and `hostNetwork`. A label that somebody has added to the Deployment stays,
+/// as long as nothing else is wrong.
 fn what_others_add_to_the_pods_goes(bed: &Bed) {
     let what = format!("deploy drifting -n {NAMESPACE}");
     bed.kubectl(&format!("label {what} theirs=kept"));
@@ -151,7 +151,7 @@ fn what_others_add_to_the_pods_goes(bed: &Bed) {
     assert_eq!(bed.get(&what, "{.metadata.labels.theirs}"), "kept");
 }
 
-/// What the operator made itself, and what it changed since.
+/// This covers fields that the operator set when it created the object.
 fn what_is_no_longer_asked_for_goes(bed: &Bed) {
     let pod = |path: &str| {
         let path = format!("{{.spec.template{path}}}");
@@ -177,7 +177,7 @@ fn what_is_no_longer_asked_for_goes(bed: &Bed) {
     assert_eq!(rollouts, 2, "a change is one rollout");
 }
 
-/// One that an operator has made, as it seems, with other labels.
+/// The Deployment looks like the operator's own, but has another selector.
 fn a_selector_that_can_not_be_changed(bed: &Bed) {
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": {"name": "old", "namespace": NAMESPACE,
@@ -196,7 +196,7 @@ fn a_selector_that_can_not_be_changed(bed: &Bed) {
     bed.stands("old", READY, AVAILABLE);
 }
 
-/// It would be altered each time: that is said once, and nothing more is written.
+/// The policy would change every apply. The operator reports that once, and stops writing.
 fn what_a_policy_alters_is_told_of(bed: &Bed) {
     let version = windlass_tests::programs::mutating_policies().api_version;
     let version = version.expect("Kubernetes 1.34 or later");
@@ -228,7 +228,7 @@ fn what_a_policy_alters_is_told_of(bed: &Bed) {
         "{words}"
     );
     bed.settled();
-    // What nobody asks for is as wrong, and nobody owns it.
+    // An injected field also counts, although the spec doesn't mention it and no manager owns it.
     bed.patch("altered", &json!({"replicas": 2}));
     eventually("the next difference is named", || {
         bed.message("altered", "Ready")
@@ -255,12 +255,12 @@ fn as_large_as_it_may_be(bed: &Bed) {
     bed.stands(&"l".repeat(63), READY, AVAILABLE);
 }
 
-/// Nor for changes that are none of the operator's business, nor by one that starts.
+/// Unrelated changes and a restart cause no writes either.
 fn at_rest_nothing_is_written(bed: &mut Bed) {
     bed.secret("keys", "first");
     let refers = json!({"provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "keys", "key": "token"}},
-        // Finer than the API server keeps them.
+        // These are more precise than the API server stores them.
         "resources": {"requests": {"cpu": "100u", "memory": "1.3333Gi"}}});
     bed.apply("quiet", &refers);
     bed.stands("quiet", READY, AVAILABLE);
@@ -297,7 +297,7 @@ fn at_rest_nothing_is_written(bed: &mut Bed) {
     assert_eq!(ready.unwrap(), "windlass_runtimes{state=\"ready\"} 6");
 }
 
-/// Nobody is told that anything is wrong with what runs, and afterwards all goes on.
+/// The outage causes no warning about running Runtimes, and the operator continues afterwards.
 fn an_api_server_that_is_away_is_no_trouble_of_a_runtime(bed: &mut Bed) {
     let before = bed.events("quiet").len();
     bed.fleet.control("stop", PLANE);
@@ -313,7 +313,7 @@ fn an_api_server_that_is_away_is_no_trouble_of_a_runtime(bed: &mut Bed) {
     });
     bed.patch("quiet", &json!({"replicas": 2}));
     eventually("the change is seen", || {
-        // One that could not renew its lease in time ends, and is started again.
+        // An operator that couldn't renew its lease in time exits. Restart it.
         if operator.ended().is_some() {
             operator = bed.spawn(&[]);
         }
@@ -332,8 +332,7 @@ fn is_failed_request(line: &str) -> bool {
     line.starts_with("windlass_api_requests_total") && line.contains("code=\"error\"")
 }
 
-/// What the process has in its memory and in its log, and what its account could have. Kubernetes has no right to
-/// metadata alone.
+/// Checks the process's memory and log. The account could read the value, because RBAC has no right for metadata only.
 fn secrets_are_not_read(bed: &Bed) {
     const VALUE: &str = "c2VjcmV0LXRoYXQtbm9ib2R5LXJlYWRz";
     bed.secret("hidden", VALUE);
@@ -374,7 +373,7 @@ fn holds(process: &HubProcess, text: &str) -> bool {
     for line in maps.lines() {
         let mut words = line.split_whitespace();
         let (range, rights) = (words.next().unwrap(), words.next().unwrap());
-        // What is written to, which is where what is read comes to.
+        // Data that the process has received can only be in writable memory.
         if !rights.starts_with("rw") {
             continue;
         }
@@ -415,7 +414,7 @@ fn news_that_can_not_be_told_hold_nothing_up(bed: &Bed) {
     bed.fleet.install_operator(PLANE);
 }
 
-/// What the account may do, and what it may not.
+/// Requests, and whether the account may make them.
 const RIGHTS: [(&str, bool); 26] = [
     ("list runtimes.workloads.windlass.dev -A", true),
     (
@@ -457,7 +456,7 @@ const RIGHTS: [(&str, bool); 26] = [
 fn the_account_has_no_more_rights_than_it_needs(bed: &Bed) {
     for (right, expected) in RIGHTS {
         let answer = as_operator(bed, &format!("auth can-i {right}"));
-        // A no is said by the exit code too.
+        // `kubectl auth can-i` fails if the answer is no.
         let text = answer.unwrap_or_else(|error| error);
         let says_yes = text.lines().any(|line| line.trim() == "yes");
         assert_eq!(says_yes, expected, "{right}: {text}");
@@ -480,7 +479,7 @@ fn what_is_made_ends_with_it(bed: &Bed) {
                 bed.get(&what, "{.items[*].metadata.name}").is_empty()
             })
     });
-    // One of the same name at once: what the first one leaves is waited for, not taken over.
+    // Recreate a Runtime immediately. It must wait until the old objects are gone, and not adopt them.
     let before = bed.get(&format!("deploy fading -n {NAMESPACE}"), "{.metadata.uid}");
     bed.kubectl(&format!("delete rt fading -n {NAMESPACE} --wait=false"));
     let anew = manifest(NAMESPACE, "fading", &json!({})).to_string();
@@ -494,7 +493,7 @@ fn what_is_made_ends_with_it(bed: &Bed) {
     assert_ne!(now, before);
 }
 
-/// An operator of one namespace, with rights there alone.
+/// An operator with `--namespace`, and with rights only in that namespace.
 fn one_namespace_alone(bed: &mut Bed) {
     bed.stop();
     bed.kubectl("create namespace team");

@@ -1,4 +1,4 @@
-//! The operator dies at every write, and the next one goes on where it was.
+//! The operator crashes at every write, and the next process continues its work.
 
 use serde_json::{Value, json};
 use windlass_tests::{Group, eventually, scenarios};
@@ -26,7 +26,7 @@ fn without_an_operator() -> Bed {
 fn it_may_die_at_any_write(bed: &Bed) {
     bed.apply("frail", &first());
     let deaths = until_ready(bed, "frail", "after:1");
-    // The write that makes it ready may be seen before the death that follows it.
+    // The test may see the Runtime become ready before it sees the crash after that write.
     assert!(deaths >= 5, "as many as there are objects: {deaths}");
     bed.apply("frail", &changed());
     let deaths = until_ready(bed, "frail", "after:1");
@@ -58,7 +58,7 @@ fn first() -> Value {
     json!({"scheduling": {"nodeSelector": {"kubernetes.io/os": "linux"}}})
 }
 
-/// Another image, another service, and no word of nodes.
+/// Another image, another Service port, and no node selector.
 fn changed() -> Value {
     json!({"image": {"repository": "registry.example.com/chat", "tag": "v2"}, "service": {"port": 80}})
 }
@@ -72,8 +72,8 @@ fn is_as_asked(bed: &Bed, name: &str) {
     assert_eq!(of("rt", "{.status.endpoint}"), endpoint);
 }
 
-/// Starts operators that fail like that, one after the other, until the Runtime is ready as it is now; how many
-/// have died.
+/// Restarts the operator with this failpoint until the Runtime's current generation is ready. Returns the number of
+/// crashes.
 fn until_ready(bed: &Bed, name: &str, failpoint: &str) -> usize {
     let mut deaths = 0;
     let mut operator = None;

@@ -1,4 +1,4 @@
-//! Every row of the operator's table (`crates/operator/src/evaluate.rs`), reached for real.
+//! Reaches the rows of the operator's table (`crates/operator/src/evaluate.rs`) on a real cluster.
 
 use serde_json::json;
 use windlass_tests::{Group, eventually, scenarios};
@@ -27,7 +27,7 @@ pub(super) fn tests() -> Group {
     .build()
 }
 
-/// Rows 10 to 12.
+/// Covers rows 10 to 12 of the operator's table.
 fn a_runtime_becomes_ready(bed: &Bed) {
     let watched = bed.recorder();
     bed.without_controllers(|| {
@@ -39,7 +39,7 @@ fn a_runtime_becomes_ready(bed: &Bed) {
     eventually("all that it said is recorded", || {
         let said = watched.said("plain");
         let has = |row: &str| said.iter().any(|said| said.1 == row);
-        // Before anybody has looked, its status is of no generation.
+        // Before the first reconcile, `observedGeneration` is -1.
         said[0].0 == -1 && [PENDING, READY].into_iter().all(has)
     });
     let status = bed.object(&format!("rt plain -n {NAMESPACE}"))["status"].clone();
@@ -81,7 +81,7 @@ fn a_runtime_becomes_ready(bed: &Bed) {
     );
 }
 
-/// Row 3, and from it to row 12 without anybody touching the Runtime.
+/// Covers row 3 of the operator's table. Once the Secrets exist, the Runtime becomes ready without an edit.
 fn a_missing_secret_is_named_and_made_up_for(bed: &Bed) {
     let refers = json!({"provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "keys", "key": "token"},
@@ -122,7 +122,7 @@ fn a_missing_secret_is_named_and_made_up_for(bed: &Bed) {
     });
 }
 
-/// Row 3 of what runs.
+/// Covers row 3 of the operator's table, for a Runtime that already runs.
 fn what_runs_goes_on_without_its_secret(bed: &Bed) {
     bed.kubectl(&format!("delete secret keys -n {NAMESPACE}"));
     bed.stands("keyed", SECRET_MISSING, AVAILABLE);
@@ -139,7 +139,7 @@ fn what_runs_goes_on_without_its_secret(bed: &Bed) {
     assert_eq!(now, "3");
 }
 
-/// Row 4.
+/// Covers row 4 of the operator's table.
 fn a_foreign_object_is_left_alone(bed: &Bed) {
     bed.kubectl(&format!(
         "create service clusterip taken -n {NAMESPACE} --tcp=80:80"
@@ -188,7 +188,7 @@ fn a_foreign_object_is_left_alone(bed: &Bed) {
     bed.stands("taken", READY, AVAILABLE);
 }
 
-/// Row 5.
+/// Covers row 5 of the operator's table.
 fn a_deployment_that_goes_is_waited_for(bed: &Bed) {
     let held = r#"{"metadata":{"finalizers":["example.com/held"]}}"#;
     bed.kubectl(&format!(
@@ -208,7 +208,7 @@ fn a_deployment_that_goes_is_waited_for(bed: &Bed) {
     bed.stands("taken", READY, AVAILABLE);
 }
 
-/// Rows 6 and 7.
+/// Covers rows 6 and 7 of the operator's table.
 fn to_zero_and_back(bed: &Bed) {
     let before = bed.events("plain").len();
     bed.without_controllers(|| {
@@ -232,7 +232,7 @@ fn to_zero_and_back(bed: &Bed) {
     bed.stands("plain", READY, AVAILABLE);
 }
 
-/// Row 11 with the old pods all there, then row 8, then back.
+/// Covers rows 11 and 8 of the operator's table, while the old Pods stay available.
 fn in_the_middle_of_a_rollout_it_is_not_ready(bed: &Bed) {
     let watched = bed.recorder();
     bed.patch("plain", &json!({"podMetadata": crashing()}));
@@ -262,14 +262,14 @@ fn in_the_middle_of_a_rollout_it_is_not_ready(bed: &Bed) {
     bed.stands("plain", READY, AVAILABLE);
 }
 
-/// Row 8 with nothing that serves.
+/// Covers row 8 of the operator's table, without any available Pod.
 fn pods_that_find_no_node_are_too_late(bed: &Bed) {
     bed.apply(
         "lost",
         &json!({"scheduling": {"nodeSelector": {"gpu": "none-has-it"}}}),
     );
     bed.apply("crashing", &json!({"podMetadata": crashing()}));
-    // What pods do of which a variable can't be made.
+    // Pods crash like this if a variable refers to a missing Secret key.
     bed.secret("half", "x");
     let lacks_key = json!({"podMetadata": crashing(), "provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "half", "key": "nowhere"}}});
@@ -289,7 +289,7 @@ fn pods_that_find_no_node_are_too_late(bed: &Bed) {
     bed.stands("lost", READY, AVAILABLE);
 }
 
-/// Row 9.
+/// Covers row 9 of the operator's table.
 fn a_quota_that_allows_no_pods(bed: &Bed) {
     bed.kubectl("create namespace full");
     bed.kubectl("create quota none -n full --hard=pods=0");
@@ -304,13 +304,13 @@ fn a_quota_that_allows_no_pods(bed: &Bed) {
     );
     assert!(words.contains("exceeded quota: none"), "{words}");
     bed.kubectl("delete quota none -n full");
-    // The cluster tries again by itself, but takes its time; a change asks at once.
+    // The cluster retries by itself, but slowly. A change triggers a retry at once.
     let asks = r#"{"spec":{"podMetadata":{"annotations":{"try":"again"}}}}"#;
     bed.kubectl(&format!("patch rt chat -n full --type=merge -p {asks}"));
     bed.stands_in("full", "chat", READY, AVAILABLE);
 }
 
-/// Row 2: without the right to look Secrets up. Who names none is not concerned.
+/// Covers row 2 of the operator's table.
 fn secrets_that_can_not_be_looked_up(bed: &mut Bed) {
     bed.stop();
     bed.take_right("secrets");

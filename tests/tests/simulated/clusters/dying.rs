@@ -1,11 +1,11 @@
-//! The hub dies at every write that the leaving of a cluster takes.
+//! The hub crashes at each write of a cluster's removal.
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 use crate::fleets;
 
 const ALONE: [&str; 1] = ["--leader-elect=false"];
-/// More writes than that takes; the walk ends when a failpoint is not reached any more.
+/// An upper bound on the number of writes. The test ends at the first failpoint that is not reached.
 const MOST_WRITES: usize = 12;
 
 pub fn tests() -> Group {
@@ -21,8 +21,8 @@ fn a_cluster_leaves_whenever_the_hub_dies_and_nothing_untrue_is_said() {
     assert!((3..MOST_WRITES).contains(&walked), "{walked} writes");
 }
 
-/// Whether there was that write. One that is refused, as when the hub asks for its rights to be taken away once
-/// more, kills nobody.
+/// Lets the cluster leave with a failpoint at write `number`, and returns whether the failpoint was reached. A rejected
+/// write, such as a second attempt to revoke the hub's rights, doesn't crash the hub.
 fn leaves(fleet: &Fleet, number: usize) -> bool {
     let reached = || fleet.log().matches("failpoint mode").count();
     let before = reached();

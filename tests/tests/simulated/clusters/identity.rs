@@ -86,7 +86,7 @@ fn another_cluster_gets_a_name_only_with_replace() {
     let fleet = set_up("replace");
     assert_refused(&fleet);
     let before = state(&fleet, "member-1");
-    // The status must describe the new cluster, which does not accept the app at first.
+    // The status must describe the new cluster, which rejects the app at first.
     let full = "{apiVersion: v1, kind: Namespace, metadata: {name: app}}\n---\n\
         {apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: app}, immutable: true, data: {a: theirs}}";
     fleet.apply("member-2", full);
@@ -131,7 +131,7 @@ fn a_cluster_without_a_recorded_uid_is_checked_too() {
     assert_eq!(recorded, uid_of(&fleet, "member-1"));
 }
 
-/// The state after `join --replace` has died between its two writes.
+/// Sets up the state after `join --replace` has crashed between its two writes.
 fn credentials_for_another_cluster_are_not_used() {
     let fleet = set_up("replace-half");
     let (secret, other) = (secret_of("member-1"), uid_of(&fleet, "member-2"));

@@ -1,4 +1,4 @@
-//! The hub's own cluster as a member: the hub must leave its sources alone.
+//! If the hub's own cluster is a member, the hub must not change the source objects.
 
 use std::process::Command;
 

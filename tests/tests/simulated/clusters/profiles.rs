@@ -1,10 +1,10 @@
-//! Members as ClusterProfiles.
+//! Member clusters are published as ClusterProfiles.
 
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBERS, condition, deliveries_go_on, stored};
 
-/// The kind as far as a hub uses it, in the shape of SIG Multicluster's.
+/// The parts of SIG Multicluster's ClusterProfile CRD that the hub uses.
 const CLUSTER_PROFILES: &str = r"
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -62,14 +62,14 @@ pub fn field(fleet: &Fleet, cluster: &str, path: &str) -> String {
     )
 }
 
-/// Why a cluster counts as well or not.
+/// The reason of the profile's condition `ControlPlaneHealthy`.
 pub fn health(fleet: &Fleet, cluster: &str) -> String {
     field(fleet, cluster, HEALTH)
 }
 
 const HEALTH: &str = "{.status.conditions[?(@.type==\"ControlPlaneHealthy\")].reason}";
 
-/// They come with their CRD, say what the cluster is like, come back, and are not written for ever.
+/// Profiles appear once their CRD is installed, are recreated after a deletion, and are not rewritten endlessly.
 pub fn cluster_profiles_are_kept(fleet: &Fleet) {
     assert!(
         fleet
@@ -131,7 +131,7 @@ pub fn cluster_profiles_are_kept(fleet: &Fleet) {
     });
     let profiles = |line: &str| line.contains("clusterprofiles");
     let writes = fleet.settled(profiles);
-    // A look later nothing was written again: what the CRD has dropped is not missed.
+    // Another reconcile writes nothing, although the API server has pruned a field.
     fleet.kubectl("hub", "label cluster member-1 looked=at");
     deliveries_go_on(fleet, "member-1");
     let now: Vec<String> = fleet

@@ -1,8 +1,8 @@
-//! MemberClusters that the API server does not take.
+//! MemberClusters that the API server rejects.
 
 use windlass_tests::Fleet;
 
-/// The schema says what upstream's schema and webhook say, in both versions.
+/// In both API versions, the schema enforces the rules of KubeFleet's schema and webhook.
 pub fn invalid_member_clusters_are_refused(fleet: &Fleet) {
     fleet.kubectl(
         "hub",

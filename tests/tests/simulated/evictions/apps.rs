@@ -18,7 +18,7 @@ spec:
     )
 }
 
-/// Places an app of each type of policy on clusters.
+/// Places one app for each placement type.
 pub(crate) fn place(fleet: &Fleet) {
     fleet.apply(
         "hub",
@@ -39,7 +39,7 @@ pub(crate) fn budget(name: &str, spec: &str) -> String {
     )
 }
 
-/// Whether a placement is available on so many clusters, all it wants.
+/// Whether a placement is available on all its clusters, and has this number of them.
 pub(crate) fn is_whole(fleet: &Fleet, placement: &str, clusters: usize) -> bool {
     let path = "{.status.placementStatuses[*].conditions[?(@.type==\"Available\")].status}";
     fleet.get("hub", &format!("crp {placement}"), path) == vec!["True"; clusters].join(" ")

@@ -1,4 +1,4 @@
-//! Fields that are left to the cluster.
+//! Fields that the hub leaves to the cluster.
 
 use windlass_tests::{Fleet, condition, eventually};
 
@@ -56,7 +56,7 @@ fn deployment(fleet: &Fleet, name: &str, path: &str) -> String {
 }
 
 pub fn autoscalers_keep_their_replicas(fleet: &Fleet) {
-    // An autoscaler for one of them is placed, for another one it is on the cluster only, and one has none.
+    // The first Deployment has a placed autoscaler, the second has one only on the member, and the third has none.
     let all = ["placed", "there", "none"];
     fleet.apply("hub", &namespace("scaled"));
     fleet.apply("hub", &AUTOSCALER.replace("NAME", "placed"));
@@ -88,7 +88,7 @@ pub fn autoscalers_keep_their_replicas(fleet: &Fleet) {
         });
     }
     assert_ne!(condition(fleet, "scaled", "Applied", "status"), "False");
-    // As people do who want to leave it to the autoscaler.
+    // Users often remove `replicas` to leave it to the autoscaler.
     fleet.apply("hub", WITHOUT_REPLICAS);
     eventually("the number is nobody's but the autoscaler's", || {
         let path = "{.spec.template.spec.containers[0].image} {.spec.replicas}";

@@ -1,10 +1,10 @@
-//! Objects that are edited, or deleted and created anew, on the hub.
+//! Objects that are edited, or deleted and recreated, on the hub.
 
 use windlass_tests::{Fleet, condition, eventually, root};
 
 use super::{MEMBER, config, is_available, namespace, placement};
 
-/// Each kind has a field that can't be changed.
+/// Each of these kinds has an immutable field.
 fn fixed(variant: &str) -> String {
     let (service, role, type_) = match variant {
         "old" => ("db", "view", "Opaque"),
@@ -44,7 +44,7 @@ pub fn a_new_object_of_the_same_name_is_a_new_one_on_clusters(fleet: &mut Fleet)
     let uid = |what: &str| fleet.get(MEMBER, &format!("{what} -n anew"), "{.metadata.uid}");
     let (same, set) = (uid("cm same"), uid("sts db"));
 
-    // The hub sees the outcome only.
+    // The hub sees only the end state.
     fleet.kill_hub();
     for what in ["sts db", "rolebinding rb", "secret s", "cm same"] {
         fleet.kubectl("hub", &format!("delete {what} -n anew"));
@@ -108,7 +108,7 @@ fn counter(size: u32) -> String {
     )
 }
 
-/// What a controller on the cluster would do.
+/// Sets `observedGeneration`, as a controller on the member would.
 fn observe(fleet: &Fleet) {
     let generation = fleet.get(MEMBER, "counters c -n counted", "{.metadata.generation}");
     if !generation.is_empty() {
@@ -118,7 +118,7 @@ fn observe(fleet: &Fleet) {
     }
 }
 
-/// Tools such as `kubectl rollout status` compare what was observed with the generation of the object that they ask for.
+/// Tools such as `kubectl rollout status` compare `observedGeneration` with the generation of the hub's object.
 pub fn statuses_on_the_hub_speak_of_its_generations(fleet: &mut Fleet) {
     let rights = root().join("deploy/report-back/rights.yaml");
     fleet.kubectl("hub", &format!("apply -f {}", rights.display()));
@@ -139,12 +139,12 @@ pub fn statuses_on_the_hub_speak_of_its_generations(fleet: &mut Fleet) {
         });
     };
     observed(fleet, "3");
-    // Of these two, the cluster may never hear.
+    // The member may never see these two edits.
     for size in [4, 3] {
         fleet.apply("hub", &counter(size));
     }
     observed(fleet, "5");
-    // A hub that has just started has yet to see what is selected.
+    // Right after a restart, the hub hasn't read the selected objects yet.
     let version = |fleet: &Fleet| {
         let path = "{.metadata.resourceVersion}";
         fleet.get("hub", "counters c -n counted", path)
@@ -166,7 +166,7 @@ pub fn statuses_on_the_hub_speak_of_its_generations(fleet: &mut Fleet) {
     fleet.kubectl("hub", "delete crp counted --timeout=60s");
 }
 
-/// The new object differs in a field that can't be changed, and the cluster's may hold data.
+/// The new object differs in an immutable field, and the one on the member may hold data.
 pub fn a_protected_placement_replaces_nothing(fleet: &Fleet) {
     let secret = |type_: &str| {
         format!(

@@ -1,4 +1,4 @@
-//! Objects that are there before the hub places them.
+//! Objects that exist on the member before the hub places them.
 
 use windlass_tests::{Fleet, eventually};
 
@@ -37,7 +37,7 @@ pub fn takeover_is_refused_and_allowed(fleet: &Fleet) {
     assert!(!managers.contains("work-api-agent"), "{managers}");
 }
 
-/// An app that is older than the fleet, whatever tool has made it.
+/// The app predates the fleet, and any tool may have created it.
 pub fn what_was_taken_over_follows_its_manifest(fleet: &Fleet) {
     let tools = [
         ("client", "apply"),
@@ -77,7 +77,7 @@ pub fn what_was_taken_over_follows_its_manifest(fleet: &Fleet) {
     eventually("it is taken over", || is_available(fleet, "older"));
     follows("{a: '1', old: '1'}", r#"{"a":"1","old":"1","theirs":"1"}"#);
 
-    // An earlier version of the hub took it over, and left the fields to the other tools as well.
+    // Simulate a takeover by an earlier version of the hub, which shared the fields with the other tools.
     for (name, _) in tools {
         let same = config("older", name, "{a: '1', old: '1', theirs: '1'}");
         let apply = "apply --server-side --field-manager=other -f -";

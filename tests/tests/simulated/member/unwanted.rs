@@ -1,10 +1,10 @@
-//! Objects that are no longer wanted.
+//! Objects that are no longer selected.
 
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBER, config, data, is_available, namespace, placement};
 
-/// Something else owns it, too, and may need it.
+/// The other owner may still need the object.
 pub fn what_others_own_stays_and_is_told(fleet: &Fleet) {
     fleet.apply("hub", &namespace("others"));
     fleet.apply("hub", &config("others", "d", "{a: '1'}"));
@@ -58,7 +58,7 @@ fn hub(fleet: &Fleet) -> String {
     fleet.kubeconfig("hub").display().to_string()
 }
 
-/// What the hub created is its own, though the cluster was not in the fleet for a while. What was there before is not.
+/// After a rejoin, the hub still deletes the objects that it created, and only releases those that it adopted.
 pub fn a_cluster_that_joins_again_has_what_was_placed(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("again"));
     fleet.apply(MEMBER, &config("again", "theirs", "{a: '0'}"));

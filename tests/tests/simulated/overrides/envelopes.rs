@@ -1,4 +1,4 @@
-//! What travels in envelopes, and what is wrong with it.
+//! Objects in envelopes, and invalid envelopes.
 
 use windlass_tests::{Fleet, eventually};
 
@@ -42,7 +42,7 @@ data:
     let rules = patch("add", "/data/a", "for prod");
     fleet.apply("hub", &on_config("wrapped", "o", &[("prod", &rules)]));
     let selector = ", {group: placement.kubernetes-fleet.io, version: v1beta1, kind: ClusterResourceEnvelope, name: guard}";
-    // All at once: one that fails would keep the others waiting.
+    // Update all clusters at once. Otherwise a failing one would block the others.
     let placement = placement("wrapped", selector);
     fleet.apply(
         "hub",
@@ -132,7 +132,7 @@ data:
         "wrapped",
         "what runs is left alone"
     );
-    // What only the cluster can tell is told with the envelope that it came in.
+    // An error that only the member can detect names the object's envelope.
     fleet.apply("hub", &broken("wrapped", "many"));
     eventually("the failed object names its envelope", || {
         let failed =
@@ -151,6 +151,6 @@ data:
             ) == "9"
         }) && is_available(fleet, "wrapped")
     });
-    // What was in the envelope and is not any more has gone.
+    // The ConfigMap was removed from the envelope, so the hub has deleted it.
     assert!(data(fleet, "member-1", "wrapped", "a").is_empty());
 }

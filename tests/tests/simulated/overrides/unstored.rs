@@ -1,10 +1,10 @@
-//! Overrides of which the API server takes no snapshot.
+//! Overrides whose snapshots the API server rejects.
 
 use windlass_tests::{Fleet, condition, eventually};
 
 use super::{config, data, is_available, namespace, on_cluster, on_config, patch, placement};
 
-/// No snapshot of an override whose name begins with `refused` is stored.
+/// Rejects the snapshots of overrides whose names begin with `refused`.
 const POLICY: &str = r#"
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -20,7 +20,7 @@ metadata: {name: no-snapshots}
 spec: {policyName: no-snapshots, validationActions: [Deny]}
 "#;
 
-/// A snapshot that is none of the hub's.
+/// A snapshot that the hub didn't create.
 fn planted(name: &str) -> String {
     format!(
         "
@@ -83,7 +83,7 @@ pub fn what_can_not_be_stored_stops_what_it_would_change(fleet: &Fleet) {
     });
     assert_eq!(data(fleet, "member-1", "stored", "a"), "v1", "left alone");
 
-    // One that does nothing anywhere holds nothing.
+    // An override that matches no cluster blocks nothing.
     fleet.kubectl("hub", "delete resourceoverride refused -n stored");
     fleet.apply(
         "hub",
@@ -98,7 +98,7 @@ pub fn what_can_not_be_stored_stops_what_it_would_change(fleet: &Fleet) {
     });
     assert!(!names(&condition(fleet, "stored", "Scheduled", "message")));
 
-    // Names that are taken are passed over.
+    // The hub skips snapshot names that are taken.
     fleet.apply("hub", &(planted("o-0") + &planted("o-1")));
     fleet.apply(
         "hub",
@@ -112,7 +112,7 @@ pub fn what_can_not_be_stored_stops_what_it_would_change(fleet: &Fleet) {
         data(fleet, "member-1", "stored", "b") == "three" && is_available(fleet, "stored")
     });
 
-    // What was refused is stored once it may be, and takes effect by itself.
+    // Once the API server accepts the snapshot, the override takes effect without another change.
     fleet.kubectl("hub", "delete resourceoverride refused -n stored");
     fleet.apply(
         "hub",

@@ -1,10 +1,10 @@
-//! Failures, and the way back.
+//! Failure thresholds and automatic rollbacks.
 
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBERS, content, of_cluster, of_run, placement, run, settle, told, versions};
 
-/// Content that can't be applied where there is an immutable ConfigMap of that name.
+/// Adds the ConfigMap `more`, which can't be applied on a member that has an immutable one.
 fn with_more(name: &str, version: &str) -> String {
     let more = format!(
         "---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: more, namespace: {name}}}, data: {{a: b}}}}\n"
@@ -34,7 +34,7 @@ pub fn failures_end_a_run_and_clusters_go_back(fleet: &Fleet) {
     assert_eq!(versions(fleet, "shop"), "1 1 1");
     let why = of_cluster(fleet, "shop-2", MEMBERS[1], "Succeeded", "message");
     assert!(why.contains("immutable"), "{why}");
-    // In reverse order, and only those that were moved.
+    // Only the updated clusters are rolled back, in reverse order.
     let way = "{.status.rollbackStatus[*].clusters[*].clusterName}";
     assert_eq!(of_run(fleet, "shop-2", way), "member-2 member-1");
     assert_eq!(

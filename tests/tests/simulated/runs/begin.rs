@@ -1,4 +1,4 @@
-//! How runs begin, stand, and take over from each other.
+//! How runs start, stop and supersede each other.
 
 use windlass_tests::{Fleet, eventually};
 
@@ -7,7 +7,7 @@ use super::{
     told, versions,
 };
 
-/// Each row: what is wrong, and a word of what is said.
+/// Each row has an invalid run, and a part of the expected message.
 pub fn what_can_not_begin_says_why(fleet: &Fleet) {
     fleet.apply("hub", &content("rolls", "1"));
     let rolls = placement("rolls").replace("strategy: {type: External}", "");
@@ -101,7 +101,7 @@ pub fn a_run_that_is_stopped_stands(fleet: &Fleet) {
         told(fleet, "stops", "Succeeded") == "True/UpdateRunSucceeded"
     });
     assert_eq!(versions(fleet, "web"), "2 2 2");
-    // Its requests go with it.
+    // Deleting the run deletes its approval requests.
     fleet.kubectl("hub", "delete csur stops");
     eventually("the request is gone", || {
         fleet
@@ -215,7 +215,7 @@ pub fn a_rolling_placement_is_handed_over_as_it_is(fleet: &Fleet) {
     settle(fleet, "rolls", "rolls-1", "2");
 }
 
-/// What a run brings is fixed when it begins; a new one waits for content that can be told.
+/// A run's content is fixed when it starts. A new run waits until the selectors are valid.
 pub fn a_run_goes_on_while_selectors_are_wrong(fleet: &Fleet) {
     fleet.apply("hub", &content("web", "7"));
     fleet.apply("hub", &run("under-way", "web", "gated", "state: Run"));

@@ -1,10 +1,10 @@
-//! Clusters that come and go while a run is under way.
+//! Clusters that join or leave during a run.
 
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBERS, approve, content, of_cluster, of_run, placement, run, settle, told};
 
-/// The placement's clusters: all, or those that have a label.
+/// Makes the placement select all clusters, or only those without the label `out`.
 fn choose(fleet: &Fleet, only_prod_one: bool) {
     let affinity = if only_prod_one {
         "{requiredDuringSchedulingIgnoredDuringExecution: {clusterSelectorTerms: [{labelSelector: {matchExpressions: [{key: out, operator: DoesNotExist}]}}]}}"
@@ -44,7 +44,7 @@ pub fn clusters_come_and_go(fleet: &Fleet) {
         of_cluster(fleet, "mesh-2", MEMBERS[2], "Skipped", "reason"),
         "ClusterNotSelected"
     );
-    // The next run removes what is no longer placed, and one that comes back meanwhile waits.
+    // The next run removes deselected clusters. A cluster that is selected again during the run waits for a later one.
     fleet.apply("hub", &run("mesh-3", "mesh", "gated", "state: Run"));
     waits(fleet, "mesh-3");
     choose(fleet, false);

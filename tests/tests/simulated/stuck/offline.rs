@@ -15,7 +15,7 @@ spec:
   policy: {placementType: PickFixed, clusterNames: [member-3]}
 ";
 
-/// `wait` returns at once if the limit suffices, and otherwise says why it does not.
+/// `wait` returns at once if `--max-unreachable` is high enough, and otherwise says why it keeps waiting.
 fn expect_waits(fleet: &Fleet, placement: &str, flags: &str, limits: [&str; 2]) {
     let wait = |limit: &str, timeout: &str| {
         let command =
@@ -76,7 +76,7 @@ pub fn an_unreachable_cluster_is_not_ready_by_its_last_report(fleet: &mut Fleet)
     expect_waits(fleet, "shop", "", ["0", "34%"]);
     expect_waits(fleet, "own -n bare", " --status-only", ["99%", "1"]);
 
-    // The cluster that is away can't get the new version.
+    // The unreachable cluster can't get the new version.
     fleet.apply(
         "hub",
         "{apiVersion: v1, kind: ConfigMap, metadata: {name: new, namespace: shop}}",

@@ -50,7 +50,7 @@ impl<'a> App<'a> {
         self.fleet.apply("hub", &object);
     }
 
-    /// kubectl's words for objects of the kind that fits the scope.
+    /// The kubectl arguments for an object of the kind that fits the scope.
     pub fn objects(&self, resource: &str, name: &str) -> String {
         match self.scope {
             Scope::Cluster => format!("cluster{resource} {name}"),
@@ -189,7 +189,7 @@ impl<'a> App<'a> {
         self.status("placementStatuses[*].observedResourceIndex")
     }
 
-    /// kubectl's words for each binding.
+    /// The kubectl arguments for each binding.
     pub fn bindings(&self) -> Vec<String> {
         let all = self.objects(
             "resourcebindings",

@@ -1,4 +1,4 @@
-//! What a change costs and shows while an agent takes its time.
+//! The writes and statuses of a change while an agent is slow to respond.
 
 use windlass_api::scoped::Scope;
 use windlass_tests::Fleet;

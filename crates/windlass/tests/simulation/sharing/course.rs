@@ -1,4 +1,4 @@
-//! A course of events: a few apps, and random steps of users with pauses and faults between them.
+//! One simulation: a few apps, and random user actions with pauses and faults between them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -195,7 +195,7 @@ impl Course {
         .await;
     }
 
-    /// Pauses not at all, for a part of the hub's work, or until the hub is probably done.
+    /// Pauses for a random time: not at all, while the hub is still working, or until it is probably done.
     pub async fn pause(&mut self) {
         match self.random.below(5) {
             0 => {}

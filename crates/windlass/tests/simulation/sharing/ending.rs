@@ -199,7 +199,7 @@ impl Course {
         }
     }
 
-    /// The first thing about an app that is not as users want it.
+    /// The first difference between an app and its desired state.
     fn lacks(&self, app: &str) -> Option<Finding> {
         let state = &*self.oracle.state();
         // A conflict can hold up the rollouts of both placements, so nothing else is certain until users resolve it.

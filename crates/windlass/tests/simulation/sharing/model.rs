@@ -149,7 +149,7 @@ pub struct Cluster {
     pub refuses: bool,
 }
 
-/// What the model demands at one moment.
+/// The model's requirements at one moment.
 #[derive(Debug, Default)]
 pub struct Demands {
     /// The objects that each placement wants, with their versions.
@@ -210,7 +210,7 @@ impl Model {
         placement.spec.is_namespaced() && self.kinds[&placement.spec.app].iter().any(is_missing)
     }
 
-    /// What the selectors match, whatever the flags and overrides say.
+    /// The objects that the selectors match, regardless of flags and overrides.
     fn matched<'a>(&'a self, placement: &'a Placement) -> impl Iterator<Item = &'a Key> {
         let objects = self.objects.iter();
         objects
@@ -218,7 +218,7 @@ impl Model {
             .map(|(key, _)| key)
     }
 
-    /// Whether a placement asks for an object on a cluster, whatever the flags say. It may not have the cluster.
+    /// Whether a placement asks for an object on a cluster, regardless of flags. It may not have selected the cluster.
     pub fn may_want(&self, placement: &Placement, (member, key): &Spot) -> bool {
         let object = self.objects.get(key);
         placement.is_live()
@@ -275,7 +275,7 @@ impl Model {
         placement.targets[spot.0].selected == Selected::Yes && self.may_want(placement, spot)
     }
 
-    /// Updates what follows from a change.
+    /// Updates the derived state after a change.
     pub fn refresh(&mut self) {
         let names: Vec<String> = self.placements.keys().cloned().collect();
         let pairs = || {

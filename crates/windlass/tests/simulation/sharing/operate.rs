@@ -262,7 +262,7 @@ impl Course {
         self.outage(server).await
     }
 
-    /// A server is down or hangs, or one hub can't reach it. Users go on meanwhile if they can.
+    /// A server is down or hangs, or one hub can't reach it. Users keep working if they can.
     pub async fn outage(&mut self, name: &'static str) -> Option<()> {
         if self.is_away(name) {
             return None;

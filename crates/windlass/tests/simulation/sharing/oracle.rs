@@ -84,11 +84,11 @@ impl Oracle {
         self.state.lock()
     }
 
-    /// Looks at a cluster after every write to it.
+    /// Checks a cluster after every write to it.
     pub async fn watch(&self, fleet: &Fleet) {
         loop {
             self.has_writes.notified().await;
-            // The cluster's controllers first delete what goes with a Namespace or an owner.
+            // Let the cluster's controllers first delete the contents of Namespaces and the dependents of owners.
             clock::sleep(Duration::from_millis(1)).await;
             let mut state = self.state();
             while let Some(member) = state.pending.keys().next().copied() {
@@ -135,7 +135,7 @@ impl State {
         }
     }
 
-    /// Compares a cluster with what it had before, and judges what is gone.
+    /// Compares a cluster with its previous state, and judges each deletion.
     pub fn look(&mut self, fleet: &Fleet, member: &'static str) {
         let writes = self.pending.remove(member).unwrap_or_default();
         let mut found = objects_on(fleet, member);
@@ -166,14 +166,14 @@ impl State {
         }
     }
 
-    /// What the model demanded at any moment between two times.
+    /// The model's demands at all moments between two times.
     fn between(&self, from: Instant, to: Instant) -> &[(Instant, Demands)] {
         let first = self.history.partition_point(|(at, _)| *at < from);
         let end = self.history.partition_point(|(at, _)| *at <= to);
         &self.history[first.saturating_sub(1).min(end)..end]
     }
 
-    /// Why an object must stay, if that was so in every state that a hub may have seen at this time.
+    /// Why an object must stay, if it must in every state that a hub may have seen at this time.
     fn must_stay(&self, spot: &Spot, seen: &Seen, at: Instant) -> Option<Reason> {
         let mut states = self.between(self.outages.last_clear(HUB, at) - RACE, at);
         // The hub created the object, so its view is not older than the first request for it.
@@ -328,7 +328,8 @@ impl State {
             || field.as_deref() != immutable_field_of(&before.object)
     }
 
-    /// What a placement wanted on the cluster when it dropped an object, and has wanted ever since, with its versions.
+    /// The objects, with versions, that a placement wanted on the cluster when it dropped an object, and has wanted
+    /// ever since.
     fn rest_of_version(
         &self,
         owner: &str,
@@ -358,7 +359,8 @@ impl State {
         Some(rest.map(|((_, other), version)| (other, version)).collect())
     }
 
-    /// Prune last: what a placement wanted when it dropped an object must be on the cluster before that object goes.
+    /// Checks that pruning comes last. The rest of the version must be on the cluster before the dropped object is
+    /// deleted.
     fn judge_order(&self, spot: &Spot, before: &Seen, sent: Instant) -> Option<(Class, String)> {
         let (member, key) = spot;
         let [owner] = owners_of(&before.object)[..] else {

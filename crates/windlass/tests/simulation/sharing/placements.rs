@@ -61,7 +61,7 @@ pub enum Protection {
     All,
 }
 
-/// What a user writes into a placement.
+/// The user's settings for a placement.
 #[derive(Clone, Debug)]
 pub struct Spec {
     pub app: String,

@@ -246,7 +246,7 @@ impl Course {
         Some(())
     }
 
-    /// Makes a typo in a policy, often while a cluster is away. Most users correct it before their next step.
+    /// Makes a typo in a policy, often during a cluster's outage. Most users correct it before their next step.
     pub async fn mistype(&mut self) -> Option<()> {
         let (name, spec) = self.any_placement(|_| true)?;
         if !once_in(&mut self.random, 3) {
