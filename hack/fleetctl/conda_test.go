@@ -88,7 +88,7 @@ func TestOneInstallationProvidesAllKubernetesPrograms(t *testing.T) {
 	}
 }
 
-func TestConcurrentCallersShareOneAttempt(t *testing.T) {
+func TestConcurrentCallersRunMicromambaOnlyOnce(t *testing.T) {
 	for _, version := range []string{"1.34", "1.31"} {
 		dir := withMicromamba(t, version)
 		var callers sync.WaitGroup
@@ -107,7 +107,7 @@ func TestCachedPackagesNeedNoMicromamba(t *testing.T) {
 	expectOutcome(t, "kubelet", "# conda-forge")
 }
 
-func TestAssetsComeBeforeCondaForgeAndChooseItsRelease(t *testing.T) {
+func TestAssetsTakePrecedenceAndPinTheCondaForgeRelease(t *testing.T) {
 	dir, assets := withMicromamba(t, ""), tools(t.TempDir())
 	t.Setenv("KUBEBUILDER_ASSETS", string(assets))
 	assets.add(t, "kube-apiserver", "#!/bin/sh\necho Kubernetes v1.34.3 # assets")
@@ -118,7 +118,7 @@ func TestAssetsComeBeforeCondaForgeAndChooseItsRelease(t *testing.T) {
 	expectOutcome(t, "kube-scheduler", "building kube-scheduler v1.34.1")
 }
 
-func TestSetupEnvtestIsNotBuiltOnlyForEtcd(t *testing.T) {
+func TestEtcdAloneDoesNotTriggerABuildOfSetupEnvtest(t *testing.T) {
 	dir := withMicromamba(t, "1.34")
 	if got := outcome(t, "etcd"); !strings.Contains(got, "building etcd") || strings.Contains(got, "setup-envtest") {
 		t.Fatal(got)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-func TestUnversionedNamesOnlyStagingModules(t *testing.T) {
+func TestUnversionedReturnsOnlyStagingModules(t *testing.T) {
 	text := "require (\n\tgithub.com/x/y v0.0.0\n\tk8s.io/api v0.0.0\n\tk8s.io/kube-openapi v0.0.0-20250701\n\tk8s.io/cli-runtime v0.0.0 // indirect\n)\n"
 	got := unversioned([]byte(text))
 	if want := []string{"k8s.io/api", "k8s.io/cli-runtime"}; !reflect.DeepEqual(got, want) {
@@ -42,7 +42,7 @@ func TestAnotherProcessWithTheSamePidIsNeverTouched(t *testing.T) {
 	}
 }
 
-func TestAPausedProcessIsEndedToo(t *testing.T) {
+func TestStopAllTerminatesAPausedProcess(t *testing.T) {
 	dir := newFleetDirectory(t)
 	p, err := startProcess(dir, "sleeper", []string{"sleep", "60"})
 	if err != nil {
@@ -64,7 +64,7 @@ func TestAPausedProcessIsEndedToo(t *testing.T) {
 	}
 }
 
-func TestDownTakesOnlyWhatUpMade(t *testing.T) {
+func TestDownDeletesOnlyFilesThatUpCreated(t *testing.T) {
 	dir := newFleetDirectory(t)
 	kept := []string{filepath.Join(dir, "notes.txt"), kubeconfigFile(dir, "production")}
 	made := []string{kubeconfigFile(dir, "hub"), kubeconfigFile(dir, "member-2"), filepath.Join(dir, "data", "x")}
@@ -91,7 +91,7 @@ func TestDownTakesOnlyWhatUpMade(t *testing.T) {
 	}
 }
 
-func TestFoldersOfOthersAreNeitherTakenNorRemoved(t *testing.T) {
+func TestExistingFoldersAreNeitherClaimedNorDeleted(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "data"), 0o700); err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestServingCertificateIsTrustedForLoopback(t *testing.T) {
 	}
 }
 
-func TestABackupIsTakenWithoutAStop(t *testing.T) {
+func TestBackupLeavesEtcdRunning(t *testing.T) {
 	dir := newFleetDirectory(t)
 	data := etcdData(dir, etcdName("hub"))
 	write := func(text string) {
@@ -179,7 +179,7 @@ func newFleetDirectory(t *testing.T) string {
 	return dir
 }
 
-func TestFreePortsDiffer(t *testing.T) {
+func TestFreePortsReturnsDistinctPorts(t *testing.T) {
 	ports, err := freePorts(5)
 	if err != nil {
 		t.Fatal(err)
@@ -199,7 +199,7 @@ func TestStagingModulesHaveTheMatchingVersion(t *testing.T) {
 	}
 }
 
-func TestAProductIsBuiltOnceAndNeverHalf(t *testing.T) {
+func TestCreateOnceBuildsOnceAndDiscardsFailedBuilds(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tools", "key")
 	builds, fails := 0, true
 	build := func(work string) error {

@@ -127,7 +127,7 @@ func TestAnArchiveIsDownloadedOnce(t *testing.T) {
 	}
 }
 
-func TestABuildHasTheReleaseOfTheDownloadedServer(t *testing.T) {
+func TestBuiltProgramsMatchTheDownloadedServerVersion(t *testing.T) {
 	isolate(t, "1.31", "")
 	serveIndex(t, false)
 	outcome(t, "kube-apiserver")

@@ -57,7 +57,7 @@ impl Fleet {
         self.spawn("operator", kubeconfig, flags, variables)
     }
 
-    /// What operators have logged so far.
+    /// The combined log of all operator processes.
     #[must_use]
     pub fn operator_log(&self) -> String {
         std::fs::read_to_string(self.dir.join("operator.log")).unwrap_or_default()

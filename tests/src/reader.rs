@@ -318,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_asked_is_understood_or_left_to_kubectl() {
+    fn unsupported_queries_are_left_to_kubectl() {
         let query = Query::parse("cm new old -n kept").unwrap();
         assert_eq!(
             (query.kinds, query.names, query.namespace),

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_look_without_an_answer_does_not_count() {
+    fn poll_with_a_failed_request_is_retried() {
         let mut looks = 0;
         eventually("all is answered", || {
             looks += 1;
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "not within 0 s: it\nno answer")]
-    fn the_deadline_says_what_went_wrong() {
+    fn timeout_message_includes_the_last_error() {
         within(Duration::ZERO, "it", || {
             unanswered("no answer");
             true
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "no answer")]
-    fn who_does_not_wait_is_stopped() {
+    fn failed_request_outside_a_wait_panics() {
         unanswered("no answer");
     }
 }

@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_replies_and_etags() {
+    fn server_serves_folders_replies_and_etags() {
         let folder = std::env::temp_dir().join(format!("windlass-web-{}", std::process::id()));
         std::fs::create_dir_all(&folder).expect("a folder");
         std::fs::write(folder.join("a"), "in the folder").expect("a file");

@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_meant() {
+    fn arguments_parse_into_targets_and_flags() {
         let some = |kind: &str, name: &str| (kind.to_owned(), Some(name.to_owned()));
         for (text, expected) in [
             ("get cm a b -n x", vec![some("cm", "a"), some("cm", "b")]),

@@ -49,7 +49,7 @@ fn play(selected: &str, failing: &'static str, sharing: Sharing) -> (String, Str
 }
 
 #[test]
-fn scenarios_run_in_order_with_what_they_need() {
+fn scenarios_run_in_order_with_their_prerequisites() {
     for (selected, failing, trace, failed) in [
         ("abcde", "", "(abcde)", ""),
         ("b", "", "(b)", ""),
@@ -108,7 +108,7 @@ fn concurrent_scenarios_overlap_and_have_their_own_results() {
 }
 
 #[test]
-fn the_check_after_each_scenario_fails_that_scenario() {
+fn failing_after_each_check_fails_only_that_scenario() {
     let scenarios = Scenarios::new("suite", || 0)
         .then("a", &[], |errors| *errors += 1)
         .then("b", &[], |_| {})

@@ -210,31 +210,39 @@ fn time(value: &Value) -> jiff::Timestamp {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            refused::what_can_not_work_is_refused,
-            changes::a_catalogue_that_can_not_be_written_is_said_so,
-            faults::every_fault_is_called_by_its_name,
-            healthy::a_classic_repository_is_read,
-            registry::a_registry_is_read,
-            registry::a_registry_with_tls_is_read,
-            changes::a_repository_is_mended after [every_fault_is_called_by_its_name],
-            changes::a_request_is_one_attempt after [a_classic_repository_is_read],
-            changes::a_suspended_repository_is_left_alone after [a_classic_repository_is_read],
-            changes::a_change_of_the_spec_is_acted_on_at_once,
-            changes::what_goes_upstream_goes_here_unless_it_is_used,
-            changes::a_wish_outlives_what_nobody_could_write_down,
-            changes::what_is_deleted_goes after [every_fault_is_called_by_its_name, a_classic_repository_is_read],
-            changes::what_could_not_be_written_is_written after [a_catalogue_that_can_not_be_written_is_said_so],
-            schedule::at_rest_nothing_is_written after [
-                every_fault_is_called_by_its_name,
-                a_classic_repository_is_read,
-                a_registry_is_read,
-                what_could_not_be_written_is_written,
+            refused::invalid_repository_specs_are_rejected,
+            changes::failure_to_write_addon_charts_is_reported,
+            faults::each_server_fault_has_its_reason_and_retry_delay,
+            healthy::classic_repository_is_synced_into_addon_charts,
+            registry::registry_is_synced_once_its_credentials_are_valid,
+            registry::tls_registry_needs_a_trusted_ca_or_skip_verify,
+            changes::stalled_repository_recovers_after_the_server_is_fixed after [
+                each_server_fault_has_its_reason_and_retry_delay,
             ],
-            schedule::another_leader_asks_for_nothing after [at_rest_nothing_is_written],
+            changes::each_sync_request_causes_one_fetch after [classic_repository_is_synced_into_addon_charts],
+            changes::suspended_repository_is_not_fetched after [classic_repository_is_synced_into_addon_charts],
+            changes::spec_change_triggers_an_immediate_sync,
+            changes::charts_removed_upstream_are_pruned_unless_in_use,
+            changes::deleted_addon_chart_is_restored_despite_failed_status_writes,
+            changes::deleting_a_repository_deletes_its_addon_charts after [
+                each_server_fault_has_its_reason_and_retry_delay,
+                classic_repository_is_synced_into_addon_charts,
+            ],
+            changes::failed_addon_chart_writes_are_retried after [failure_to_write_addon_charts_is_reported],
+            schedule::idle_hub_neither_writes_nor_fetches after [
+                each_server_fault_has_its_reason_and_retry_delay,
+                classic_repository_is_synced_into_addon_charts,
+                registry_is_synced_once_its_credentials_are_valid,
+                failed_addon_chart_writes_are_retried,
+            ],
+            schedule::leader_change_causes_no_fetch after [idle_hub_neither_writes_nor_fetches],
             // The next two need the short interval of the new leader.
-            schedule::failures_have_their_distances_and_recover_by_themselves after [another_leader_asks_for_nothing],
-            schedule::what_somebody_changes_of_a_registry_is_restored after [another_leader_asks_for_nothing],
-            no_credential_is_shown after [every_fault_is_called_by_its_name, a_registry_is_read],
+            schedule::failed_fetches_back_off_and_recover_automatically after [leader_change_causes_no_fetch],
+            schedule::edited_addon_chart_of_a_registry_is_restored after [leader_change_causes_no_fetch],
+            credentials_never_appear_in_logs_metrics_or_statuses after [
+                each_server_fault_has_its_reason_and_retry_delay,
+                registry_is_synced_once_its_credentials_are_valid,
+            ],
         }
         .build(),
     ]
@@ -254,7 +262,7 @@ fn set_up() -> Bed {
     }
 }
 
-fn no_credential_is_shown(bed: &mut Bed) {
+fn credentials_never_appear_in_logs_metrics_or_statuses(bed: &mut Bed) {
     drop(bed.registry.take());
     let mut all = vec![
         ("the log", bed.fleet.log()),

@@ -11,9 +11,9 @@ pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! {
             the_chart_equals_the_kustomizations,
-            values_reach_their_fields,
-            mistakes_are_refused_by_name,
-            approvers_use_the_api_that_the_cluster_has,
+            chart_values_set_the_expected_manifest_fields,
+            invalid_value_error_names_the_value,
+            approvers_policy_uses_the_served_api_version,
             all_packages_have_the_version_of_the_program,
             every_alert_has_a_runbook_and_fires_only_when_it_should,
             argo_cd_sees_the_health_of_the_current_generation,
@@ -130,7 +130,7 @@ monitoring: {prometheusOperator: true, labels: {release: a}} | PodMonitor/windla
 monitoring: {prometheusOperator: true, omitAlerts: [WindlassNoLeader], docsUrl: 'https://example.com/'} | PrometheusRule/windlass-hub | /spec/groups/1/rules/0/annotations/runbook_url | https://example.com/monitoring.md#windlassqueuebacklog
 ";
 
-fn values_reach_their_fields() {
+fn chart_values_set_the_expected_manifest_fields() {
     for row in VALUES.trim().lines() {
         let [values, name, field, expected] =
             row.split(" | ").collect::<Vec<_>>().try_into().unwrap();
@@ -143,7 +143,7 @@ fn values_reach_their_fields() {
     }
 }
 
-fn mistakes_are_refused_by_name() {
+fn invalid_value_error_names_the_value() {
     for (flag, expected) in [
         ("--set=replicaCount=1", "replicaCount"),
         ("--set=replicas=two", "replicas"),
@@ -169,7 +169,7 @@ fn mistakes_are_refused_by_name() {
     }
 }
 
-fn approvers_use_the_api_that_the_cluster_has() {
+fn approvers_policy_uses_the_served_api_version() {
     for (served, is_installed) in [("v1alpha1", false), ("v1beta1", true), ("v1", true)] {
         let objects = render("", &[WITHOUT_CRDS, &mutating(served)]).unwrap();
         let policy = objects.get("MutatingAdmissionPolicy/windlass-approvers");

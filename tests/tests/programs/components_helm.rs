@@ -91,10 +91,10 @@ async fn controller(fleet: &Fleet, archive: Vec<u8>) -> Controller<Shop> {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    vec![scenarios! { a_chart_makes_the_objects_of_a_component }.build()]
+    vec![scenarios! { helm_chart_generates_the_objects_of_a_component }.build()]
 }
 
-fn a_chart_makes_the_objects_of_a_component() {
+fn helm_chart_generates_the_objects_of_a_component() {
     let fleet = Fleet::up("components-helm", 1);
     let helm = Helm::new("components-helm");
     let chart = Chart::new("shop", "1.0.0").file("templates/web.yaml", TEMPLATE);

@@ -13,10 +13,17 @@ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: app}]
 ";
 
 pub(crate) fn tests() -> Vec<Group> {
-    vec![scenarios! { clusters, choose_clusters, rolling_updates }.build()]
+    vec![
+        scenarios! {
+            commands_on_the_clusters_page_work,
+            choose_clusters_examples_print_the_documented_output,
+            rolling_update_examples_print_the_documented_output,
+        }
+        .build(),
+    ]
 }
 
-fn clusters() {
+fn commands_on_the_clusters_page_work() {
     let mut fleet = Fleet::up("pages", 3);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.start_hub();
@@ -52,11 +59,11 @@ fn clusters() {
     assert_eq!(fleet.get("member-3", "ns app", "{.status.phase}"), "Active");
 }
 
-fn choose_clusters() {
+fn choose_clusters_examples_print_the_documented_output() {
     assert_eq!(follow("choose-clusters"), 9, "outputs that were compared");
 }
 
-fn rolling_updates() {
+fn rolling_update_examples_print_the_documented_output() {
     assert_eq!(follow("rolling-updates"), 4, "outputs that were compared");
 }
 

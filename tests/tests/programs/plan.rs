@@ -121,12 +121,14 @@ fn by_last_write(fleet: &Fleet) -> Vec<String> {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            a_new_placement,
-            a_changed_one after [a_new_placement],
-            what_the_hub_would_not_do after [a_new_placement],
-            a_namespaced_one after [a_new_placement],
-            what_overrides_change after [a_changed_one],
-            one_that_is_being_deleted after [a_changed_one],
+            plan_predicts_the_clusters_and_status_of_a_new_placement,
+            plan_predicts_the_rollout_order_of_a_change after [
+                plan_predicts_the_clusters_and_status_of_a_new_placement,
+            ],
+            plan_reports_the_same_errors_as_the_hub after [plan_predicts_the_clusters_and_status_of_a_new_placement],
+            plan_supports_namespaced_placements after [plan_predicts_the_clusters_and_status_of_a_new_placement],
+            plan_shows_the_manifests_with_overrides_applied after [plan_predicts_the_rollout_order_of_a_change],
+            plan_shows_what_a_terminating_placement_removes after [plan_predicts_the_rollout_order_of_a_change],
         }
         .build(),
         deletions::tests(),
@@ -152,7 +154,7 @@ fn fleet_of(suite: &str, members: usize) -> Fleet {
     fleet
 }
 
-fn what_overrides_change(fleet: &Fleet) {
+fn plan_shows_the_manifests_with_overrides_applied(fleet: &Fleet) {
     let manifest = "
 apiVersion: placement.kubernetes-fleet.io/v1
 kind: ResourceOverride
@@ -188,7 +190,7 @@ spec:
 }
 
 /// Follows docs/preview-a-change.md.
-fn a_new_placement(fleet: &Fleet) {
+fn plan_predicts_the_clusters_and_status_of_a_new_placement(fleet: &Fleet) {
     fleet.apply("hub", NAMESPACE);
     fleet.apply("hub", &config(1));
     let two = fleet.kubeconfig("hub").with_file_name("placement.yaml");
@@ -255,7 +257,7 @@ fn a_new_placement(fleet: &Fleet) {
     );
 }
 
-fn a_changed_one(fleet: &mut Fleet) {
+fn plan_predicts_the_rollout_order_of_a_change(fleet: &mut Fleet) {
     fleet.kill_hub();
     fleet.apply("hub", &config(2));
     let before = fleet.served_writes("hub");
@@ -283,7 +285,7 @@ fn a_changed_one(fleet: &mut Fleet) {
     }
 }
 
-fn what_the_hub_would_not_do(fleet: &Fleet) {
+fn plan_reports_the_same_errors_as_the_hub(fleet: &Fleet) {
     let refused = plan(
         fleet,
         &["web", "--set", "spec.policy.placementType=PickAll"],
@@ -311,7 +313,7 @@ fn what_the_hub_would_not_do(fleet: &Fleet) {
     assert!(answer.contains(&said), "{said} is not in {answer}");
 }
 
-fn a_namespaced_one(fleet: &Fleet) {
+fn plan_supports_namespaced_placements(fleet: &Fleet) {
     let manifest = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ResourcePlacement
@@ -330,7 +332,7 @@ spec:
     assert_eq!(told["decided"]["resources"].as_array().unwrap().len(), 1);
 }
 
-fn one_that_is_being_deleted(fleet: &mut Fleet) {
+fn plan_shows_what_a_terminating_placement_removes(fleet: &mut Fleet) {
     fleet.kill_hub();
     fleet.kubectl("hub", "delete crp web --wait=false");
     let told = json(fleet, &["web"]);

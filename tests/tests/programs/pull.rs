@@ -123,20 +123,29 @@ impl DerefMut for Bed {
 
 pub(crate) fn tests() -> Vec<Group> {
     let mixed = scenarios! { set_up;
-        agents_join,
-        an_agent_may_do_what_it_must_and_no_more after [agents_join],
-        a_name_that_no_namespace_can_have_is_refused,
-        a_placement_reaches_both after [agents_join],
-        a_change_costs_three_writes_per_cluster after [a_placement_reaches_both],
-        heartbeats_are_gathered after [a_placement_reaches_both],
-        trouble_is_told after [a_change_costs_three_writes_per_cluster],
-        differences_are_reported after [agents_join],
-        names_that_read_the_same_do_not_meet after [differences_are_reported],
-        refused::what_is_never_placed_is_listed after [agents_join],
-        what_somebody_changed_is_put_back after [trouble_is_told],
-        a_restart_writes_nothing after [an_agent_may_do_what_it_must_and_no_more, trouble_is_told],
-        a_cluster_leaves_with_what_it_has after [trouble_is_told],
-        a_placement_goes_everywhere after [a_placement_reaches_both],
+        joining_agents_get_a_namespace_and_report_their_status,
+        agent_has_minimal_rights_in_only_its_own_namespace after [
+            joining_agents_get_a_namespace_and_report_their_status,
+        ],
+        cluster_name_that_is_invalid_for_a_namespace_is_reported,
+        placement_reaches_pull_and_push_clusters after [joining_agents_get_a_namespace_and_report_their_status],
+        a_change_costs_three_writes_per_cluster after [placement_reaches_pull_and_push_clusters],
+        extra_heartbeats_cause_no_hub_writes after [placement_reaches_pull_and_push_clusters],
+        agent_failures_drift_and_timeouts_are_reported after [a_change_costs_three_writes_per_cluster],
+        report_diff_shows_the_differences_found_by_agents after [
+            joining_agents_get_a_namespace_and_report_their_status,
+        ],
+        placements_with_colliding_names_get_separate_works after [report_diff_shows_the_differences_found_by_agents],
+        refused::unplaceable_object_in_an_envelope_is_listed_as_failed after [
+            joining_agents_get_a_namespace_and_report_their_status,
+        ],
+        edited_work_and_deleted_role_are_restored after [agent_failures_drift_and_timeouts_are_reported],
+        hub_restart_writes_nothing after [
+            agent_has_minimal_rights_in_only_its_own_namespace,
+            agent_failures_drift_and_timeouts_are_reported,
+        ],
+        cluster_keeps_its_objects_when_it_leaves after [agent_failures_drift_and_timeouts_are_reported],
+        deleting_a_placement_removes_it_from_all_clusters after [placement_reaches_pull_and_push_clusters],
     };
     vec![mixed.build(), modes::tests(), leaving::tests()]
 }
@@ -153,7 +162,7 @@ fn set_up() -> Bed {
     Bed { agents, fleet }
 }
 
-fn agents_join(fleet: &Fleet) {
+fn joining_agents_get_a_namespace_and_report_their_status(fleet: &Fleet) {
     let all: String = (0..AGENTS).map(|number| cluster(&agent(number))).collect();
     let joined = written(fleet, || {
         fleet.apply("hub", &all);
@@ -189,7 +198,7 @@ fn agents_join(fleet: &Fleet) {
     );
 }
 
-fn an_agent_may_do_what_it_must_and_no_more(fleet: &Fleet) {
+fn agent_has_minimal_rights_in_only_its_own_namespace(fleet: &Fleet) {
     let may = |verb: &str, what: &str, namespace: &str| {
         let args = format!("auth can-i {verb} {what} -n {namespace} --as user-agent-07");
         fleet.try_kubectl("hub", &args, None).is_ok()
@@ -226,7 +235,7 @@ fn an_agent_may_do_what_it_must_and_no_more(fleet: &Fleet) {
     assert!(!may_bypass(fleet, "user-agent-07", "fleet-member-agent-08"));
 }
 
-fn a_name_that_no_namespace_can_have_is_refused(fleet: &Fleet) {
+fn cluster_name_that_is_invalid_for_a_namespace_is_reported(fleet: &Fleet) {
     fleet.apply("hub", &cluster("with.dots"));
     eventually("the cluster says what is wrong", || {
         let path = "{.status.conditions[?(@.type==\"ReadyToJoin\")].message}";
@@ -236,7 +245,7 @@ fn a_name_that_no_namespace_can_have_is_refused(fleet: &Fleet) {
     fleet.kubectl("hub", "delete cluster with.dots --timeout=60s");
 }
 
-fn a_placement_reaches_both(fleet: &Fleet) {
+fn placement_reaches_pull_and_push_clusters(fleet: &Fleet) {
     fleet.apply("hub", APP);
     let placed = written(fleet, || {
         fleet.apply("hub", PLACEMENT);
@@ -296,7 +305,7 @@ fn a_change_costs_three_writes_per_cluster(fleet: &Fleet) {
 }
 
 /// Extra heartbeats within one heartbeat period cause no writes by the hub.
-fn heartbeats_are_gathered(Bed { agents, fleet }: &Bed) {
+fn extra_heartbeats_cause_no_hub_writes(Bed { agents, fleet }: &Bed) {
     let heard = |cluster: &str| {
         let path = "{.status.agentStatus[0].lastReceivedHeartbeat}";
         let imc = format!("imc {cluster} -n fleet-member-{cluster}");
@@ -330,7 +339,7 @@ fn heartbeats_are_gathered(Bed { agents, fleet }: &Bed) {
     assert_eq!(beaten, BTreeMap::new());
 }
 
-fn trouble_is_told(Bed { agents, fleet }: &Bed) {
+fn agent_failures_drift_and_timeouts_are_reported(Bed { agents, fleet }: &Bed) {
     agents.behave("agent-03", Behaviour::Fails);
     eventually("the failure is told", || {
         condition(fleet, "web", "Applied", "status") == "False"
@@ -381,7 +390,7 @@ fn trouble_is_told(Bed { agents, fleet }: &Bed) {
     eventually("it has caught up", || is_available_at(fleet, "2"));
 }
 
-fn differences_are_reported(fleet: &Fleet) {
+fn report_diff_shows_the_differences_found_by_agents(fleet: &Fleet) {
     fleet.apply("hub", &APP.replace("web", "other"));
     fleet.apply("hub", DIFFS);
     eventually("the differences are told", || {
@@ -394,7 +403,7 @@ fn differences_are_reported(fleet: &Fleet) {
 }
 
 /// The Works of ClusterResourcePlacement `other.x` and ResourcePlacement `other/x` would have the same name.
-fn names_that_read_the_same_do_not_meet(fleet: &Fleet) {
+fn placements_with_colliding_names_get_separate_works(fleet: &Fleet) {
     let policy = "policy: {placementType: PickFixed, clusterNames: [agent-05]}";
     fleet.apply(
         "hub",
@@ -428,7 +437,7 @@ fn names_that_read_the_same_do_not_meet(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp other.x --timeout=60s");
 }
 
-fn what_somebody_changed_is_put_back(fleet: &Fleet) {
+fn edited_work_and_deleted_role_are_restored(fleet: &Fleet) {
     let work = "work web-work -n fleet-member-agent-09";
     let patch = "patch work web-work -n fleet-member-agent-09 --type=json -p \
                  [{\"op\":\"replace\",\"path\":\"/spec/workload/manifests\",\"value\":[]}]";
@@ -450,7 +459,7 @@ fn what_somebody_changed_is_put_back(fleet: &Fleet) {
     eventually("all is well again", || is_available_at(fleet, "2"));
 }
 
-fn a_restart_writes_nothing(fleet: &mut Fleet) {
+fn hub_restart_writes_nothing(fleet: &mut Fleet) {
     let _ = fleet.settled(|line| !line.contains("member-"));
     fleet.kill_hub();
     fleet.start_hub();
@@ -459,7 +468,7 @@ fn a_restart_writes_nothing(fleet: &mut Fleet) {
     assert_eq!(writes, Vec::<String>::new());
 }
 
-fn a_cluster_leaves_with_what_it_has(Bed { agents, fleet }: &Bed) {
+fn cluster_keeps_its_objects_when_it_leaves(Bed { agents, fleet }: &Bed) {
     let before = agents.removed();
     fleet.kubectl("hub", "delete cluster agent-10 --timeout=60s");
     assert_eq!(agents.removed(), before, "nothing was taken away");
@@ -479,7 +488,7 @@ fn a_cluster_leaves_with_what_it_has(Bed { agents, fleet }: &Bed) {
     });
 }
 
-fn a_placement_goes_everywhere(Bed { agents, fleet }: &Bed) {
+fn deleting_a_placement_removes_it_from_all_clusters(Bed { agents, fleet }: &Bed) {
     fleet.kubectl("hub", "delete crp web --timeout=60s");
     assert_eq!(
         fleet.get("hub", "works -A", "{.items[*].metadata.name}"),

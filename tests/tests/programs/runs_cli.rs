@@ -57,10 +57,10 @@ fn refused(fleet: &Fleet, args: &[&str]) -> String {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            people_roll_out_in_stages,
-            goes_back after [people_roll_out_in_stages],
-            what_is_no_move_is_refused after [goes_back],
-            a_team_does_so_in_its_namespace after [people_roll_out_in_stages],
+            documented_commands_roll_out_in_stages,
+            rollback_command_restores_the_previous_version after [documented_commands_roll_out_in_stages],
+            invalid_run_and_rollback_commands_are_rejected after [rollback_command_restores_the_previous_version],
+            run_and_rollback_commands_work_in_a_namespace after [documented_commands_roll_out_in_stages],
         }
         .build(),
     ]
@@ -79,7 +79,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn people_roll_out_in_stages(fleet: &Fleet) {
+fn documented_commands_roll_out_in_stages(fleet: &Fleet) {
     for command in commands("roll-out-in-stages.md") {
         before(fleet, &command);
         let said = run(fleet, &command);
@@ -137,7 +137,7 @@ fn after(fleet: &Fleet, command: &str, said: &str) {
 }
 
 /// The page has already started a rollback.
-fn goes_back(fleet: &Fleet) {
+fn rollback_command_restores_the_previous_version(fleet: &Fleet) {
     let runs = run(fleet, "windlass run list web -o json");
     let runs: serde_json::Value = serde_json::from_str(&runs).unwrap();
     let newest = runs.as_array().unwrap().last().unwrap();
@@ -163,7 +163,7 @@ fn goes_back(fleet: &Fleet) {
     );
 }
 
-fn what_is_no_move_is_refused(fleet: &Fleet) {
+fn invalid_run_and_rollback_commands_are_rejected(fleet: &Fleet) {
     for (args, expected) in [
         (&["run", "stop", "web-1"][..], "web-1 has ended: Succeeded"),
         (&["run", "resume", "web-1"], "create another run"),
@@ -223,7 +223,7 @@ metadata: {name: menu-VERSION, namespace: shop}
 spec: {placementName: menu, stagedRolloutStrategyName: at-once, state: Run}
 ";
 
-fn a_team_does_so_in_its_namespace(fleet: &Fleet) {
+fn run_and_rollback_commands_work_in_a_namespace(fleet: &Fleet) {
     let soup = || fleet.get("member-2", "-n shop configmap menu", "{.data.soup}");
     for member in ["member-1", "member-2", "member-3"] {
         drop(fleet.kubectl(member, "create namespace shop"));

@@ -51,17 +51,21 @@ fn placement(name: &str, selector: &str) -> String {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            planted_credentials_are_not_read,
+            hub_ignores_credentials_in_a_tenant_namespace,
             exec_in_a_kubeconfig_is_refused,
             reserved_namespaces_are_not_placed,
-            credentials_are_not_placed after [planted_credentials_are_not_read],
-            planted::snapshots_carry_nothing_outside after [credentials_are_not_placed],
-            guard_rails_come_into_force after [credentials_are_not_placed],
-            guard_rails::attacks_are_refused after [guard_rails_come_into_force],
-            planted::only_the_hub_writes_snapshots_and_bindings after [guard_rails_come_into_force],
-            guard_rails::everyday_requests_stay_allowed after [guard_rails_come_into_force],
-            guard_rails::what_was_planted_before_can_go after [guard_rails_come_into_force],
-            guard_rails::the_fleet_still_works after [everyday_requests_stay_allowed],
+            cluster_credentials_are_never_placed_on_members after [hub_ignores_credentials_in_a_tenant_namespace],
+            planted::forged_snapshots_cannot_place_objects_outside_their_namespace after [
+                cluster_credentials_are_never_placed_on_members,
+            ],
+            guard_rails_take_effect_and_can_be_reapplied after [cluster_credentials_are_never_placed_on_members],
+            guard_rails::guard_rails_reject_tenant_attacks after [guard_rails_take_effect_and_can_be_reapplied],
+            planted::only_the_hub_writes_snapshots_and_bindings after [guard_rails_take_effect_and_can_be_reapplied],
+            guard_rails::guard_rails_allow_routine_requests after [guard_rails_take_effect_and_can_be_reapplied],
+            guard_rails::secret_planted_before_the_guard_rails_can_be_deleted after [
+                guard_rails_take_effect_and_can_be_reapplied,
+            ],
+            guard_rails::rollout_and_removal_work_with_guard_rails after [guard_rails_allow_routine_requests],
         }
         .build(),
     ]
@@ -91,7 +95,7 @@ fn set_up() -> Fleet {
 }
 
 /// The guard rails don't stop an administrator from applying the whole folder again.
-fn guard_rails_come_into_force(fleet: &Fleet) {
+fn guard_rails_take_effect_and_can_be_reapplied(fleet: &Fleet) {
     // The namespace is older than the guard rails, so it would keep running Pods.
     fleet.kubectl("hub", "label ns shop windlass.dev/allow-workloads=false");
     apply_folder(fleet, "deploy");
@@ -130,7 +134,7 @@ fn cluster_says(fleet: &Fleet, name: &str, words: &str) -> bool {
 
 /// The tenant's Secret has the same name and label as the hub's credentials. It points to the tenant's server, which
 /// the hub must not contact.
-fn planted_credentials_are_not_read(fleet: &Fleet) {
+fn hub_ignores_credentials_in_a_tenant_namespace(fleet: &Fleet) {
     let trap = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     trap.set_nonblocking(true).unwrap();
     let text = kubeconfig(
@@ -234,7 +238,7 @@ fn reserved_namespaces_are_not_placed(fleet: &Fleet) {
 }
 
 /// The namespace contains the planted Secret and a plain one. Only the plain one is placed.
-fn credentials_are_not_placed(fleet: &Fleet) {
+fn cluster_credentials_are_never_placed_on_members(fleet: &Fleet) {
     fleet.kubectl(
         "hub",
         "create secret generic plain -n shop --from-literal=a=b",

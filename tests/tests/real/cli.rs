@@ -16,17 +16,21 @@ const WEB: &str = "clusterresourceplacement.placement.kubernetes-fleet.io/web\n"
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            clusters_join_by_context,
-            waiting::only_the_applied_version_counts after [clusters_join_by_context],
-            traces::a_change_is_traced after [only_the_applied_version_counts],
-            waiting::an_external_placement_waits_for_its_run after [only_the_applied_version_counts],
-            outputs_are_those_of_kubectl after [an_external_placement_waits_for_its_run],
-            lists_can_be_watched after [an_external_placement_waits_for_its_run],
-            names_are_completed after [an_external_placement_waits_for_its_run],
-            only_terminals_get_colour after [an_external_placement_waits_for_its_run],
+            commands_select_clusters_by_kubeconfig_context,
+            waiting::wait_succeeds_only_for_the_latest_applied_version after [
+                commands_select_clusters_by_kubeconfig_context,
+            ],
+            traces::rollout_is_exported_as_an_otlp_trace after [wait_succeeds_only_for_the_latest_applied_version],
+            waiting::an_external_placement_waits_for_its_run after [wait_succeeds_only_for_the_latest_applied_version],
+            output_formats_match_those_of_kubectl after [an_external_placement_waits_for_its_run],
+            list_commands_support_watch after [an_external_placement_waits_for_its_run],
+            shell_completion_suggests_commands_and_object_names after [an_external_placement_waits_for_its_run],
+            output_is_coloured_only_on_a_terminal after [an_external_placement_waits_for_its_run],
             waiting::a_canary_that_times_out_stalls_its_placement after [an_external_placement_waits_for_its_run],
-            tenant::commands_work_with_rights_in_one_namespace after [clusters_join_by_context],
-            variables_delete_nothing after [only_the_applied_version_counts],
+            tenant::commands_work_with_rights_in_one_namespace after [commands_select_clusters_by_kubeconfig_context],
+            environment_variables_cannot_set_destructive_flags after [
+                wait_succeeds_only_for_the_latest_applied_version,
+            ],
         }.build(),
     ]
 }
@@ -76,7 +80,7 @@ fn merge_kubeconfigs(fleet: &Fleet) {
     std::fs::write(path, all.to_string()).unwrap();
 }
 
-fn clusters_join_by_context(fleet: &Fleet) {
+fn commands_select_clusters_by_kubeconfig_context(fleet: &Fleet) {
     merge_kubeconfigs(fleet);
     for (command, code, part) in [
         ("join member-1 --hub-context hub", 2, "--member-context"),
@@ -117,7 +121,7 @@ fn clusters_join_by_context(fleet: &Fleet) {
     expect(fleet, no_hub, 2, "Usage: kubectl windlass <COMMAND>");
 }
 
-fn outputs_are_those_of_kubectl(fleet: &Fleet) {
+fn output_formats_match_those_of_kubectl(fleet: &Fleet) {
     let a_run = "clusterstagedupdaterun.placement.kubernetes-fleet.io/web-1\n";
     for (command, names, detail) in [
         ("status -A", WEB, "PickAll"),
@@ -154,7 +158,7 @@ fn outputs_are_those_of_kubectl(fleet: &Fleet) {
     expect(fleet, "windlass run show web-1 --watch -o name", 0, a_run);
 }
 
-fn lists_can_be_watched(fleet: &Fleet) {
+fn list_commands_support_watch(fleet: &Fleet) {
     let watch = |command: &str| {
         Background(
             shell(fleet, &format!("exec windlass {command} >>watched"))
@@ -187,7 +191,7 @@ fn lists_can_be_watched(fleet: &Fleet) {
     shows("web-2 deleted");
 }
 
-fn names_are_completed(fleet: &Fleet) {
+fn shell_completion_suggests_commands_and_object_names(fleet: &Fleet) {
     for (words, expected) in [
         ("--context a:b wa", "wait"),
         ("status --kubeconfig=all.kubeconfig --context=h", "hub"),
@@ -216,7 +220,7 @@ fn names_are_completed(fleet: &Fleet) {
     expect(fleet, plugin, 0, "web\n:4");
 }
 
-fn only_terminals_get_colour(fleet: &Fleet) {
+fn output_is_coloured_only_on_a_terminal(fleet: &Fleet) {
     // The placement waits for a run, so its clusters differ from the hub.
     waiting::greet(fleet, "colour");
     for (command, has_colour) in [
@@ -233,7 +237,7 @@ fn only_terminals_get_colour(fleet: &Fleet) {
     }
 }
 
-fn variables_delete_nothing(fleet: &Fleet) {
+fn environment_variables_cannot_set_destructive_flags(fleet: &Fleet) {
     expect(
         fleet,
         "WINDLASS_PURGE=true windlass leave member-1",

@@ -62,13 +62,16 @@ fn case(name: &'static str, scenario: impl AsyncFn(&Bed) + Copy + Send + Sync + 
     (name, Box::new(move |fixture| fixture.run(scenario)))
 }
 
-fn the_example_lives(fixture: &Fixture) {
+fn readme_example_operator_works_end_to_end(fixture: &Fixture) {
     let kubeconfig = fixture.fleet.kubeconfig("member-1");
-    fixture.run(async |bed| site::the_example_lives(bed, &kubeconfig).await);
+    fixture.run(async |bed| site::readme_example_operator_works_end_to_end(bed, &kubeconfig).await);
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let example: Case = ("the_example_lives", Box::new(the_example_lives));
+    let example: Case = (
+        "readme_example_operator_works_end_to_end",
+        Box::new(readme_example_operator_works_end_to_end),
+    );
     let others = [
         policies::all(),
         waves::all(),
@@ -81,27 +84,30 @@ pub(crate) fn tests() -> Vec<Group> {
         // These observe states that last only until a timeout, so no other cases run beside them.
         .together(rows::all())
         .together(others.into_iter().flatten())
-        .then("an_api_without_a_server", &[], |fixture| {
-            fixture.run(deletion::an_api_without_a_server);
+        .then("unavailable_api_service_blocks_deletion", &[], |fixture| {
+            fixture.run(deletion::unavailable_api_service_blocks_deletion);
         })
         .then(
-            "nothing_is_written_at_rest",
-            &["what_the_server_refuses_quotes_no_secret"],
-            |fixture| fixture.run(rest::nothing_is_written_at_rest),
+            "idle_controller_writes_nothing",
+            &["api_server_errors_do_not_quote_secret_values"],
+            |fixture| fixture.run(rest::idle_controller_writes_nothing),
         )
         .then(
-            "a_start_over_a_settled_world_writes_nothing",
-            &["from_first_seen_to_ready", "nothing_is_written_at_rest"],
-            |fixture| fixture.run(rest::a_start_over_a_settled_world_writes_nothing),
-        )
-        .then(
-            "no_secret_is_told",
+            "controller_restart_writes_nothing",
             &[
-                "what_is_missing_is_waited_for",
-                "another_digest_starts_anew",
-                "nothing_is_written_at_rest",
+                "new_component_goes_from_pending_through_processing_to_ready",
+                "idle_controller_writes_nothing",
             ],
-            |fixture| fixture.run(rest::no_secret_is_told),
+            |fixture| fixture.run(rest::controller_restart_writes_nothing),
+        )
+        .then(
+            "secret_values_never_appear_in_logs_statuses_or_events",
+            &[
+                "component_waits_for_missing_config_maps_and_secrets",
+                "changed_digest_restarts_processing",
+                "idle_controller_writes_nothing",
+            ],
+            |fixture| fixture.run(rest::secret_values_never_appear_in_logs_statuses_or_events),
         );
     vec![scenarios.build()]
 }

@@ -123,7 +123,7 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let mut walks = scenarios! { set_up; dying_at_every_write };
+    let mut walks = scenarios! { set_up; placement_lifecycle_survives_a_crash_after_every_write };
     for deaths in strides() {
         walks = walks.then(&name_of(deaths), &[], move |fixture| {
             let died = live(&fixture.fleet, deaths);
@@ -132,7 +132,7 @@ pub(crate) fn tests() -> Vec<Group> {
     }
     vec![
         walks.after_each(foreign_objects_are_untouched).build(),
-        scenarios! { dying_at_any_instant }.build(),
+        scenarios! { rollout_survives_hub_kills_at_random_moments }.build(),
     ]
 }
 
@@ -178,8 +178,8 @@ pub(crate) fn full_strides() -> impl Iterator<Item = Deaths> {
 /// The name of the test for a crash schedule.
 pub(crate) fn name_of(Deaths { mode, first, next }: Deaths) -> String {
     match mode {
-        "lost" => format!("losing_the_answer_to_write_{first}_then_every_{next}"),
-        _ => format!("dying_{mode}_write_{first}_then_every_{next}"),
+        "lost" => format!("hub_survives_lost_response_to_write_{first}_then_every_{next}"),
+        _ => format!("hub_recovers_from_crash_{mode}_write_{first}_then_every_{next}"),
     }
 }
 
@@ -210,7 +210,7 @@ fn set_up() -> Fixture {
 }
 
 /// The hub never gets further than one write.
-fn dying_at_every_write(fixture: &Fixture) {
+fn placement_lifecycle_survives_a_crash_after_every_write(fixture: &Fixture) {
     let deaths = Deaths {
         mode: "after",
         first: 1,
@@ -231,7 +231,7 @@ fn foreign_objects_are_untouched(Fixture { fleet, foreign }: &mut Fixture) {
 }
 
 /// The hub is killed at pseudo-random moments while changes roll out. The delays are the same in each run.
-fn dying_at_any_instant() {
+fn rollout_survives_hub_kills_at_random_moments() {
     let fleet = Fleet::up("instants", 2);
     let members = MEMBERS;
     let crds = fleet.windlass(&["crds"]).unwrap();

@@ -171,7 +171,7 @@ fn live(Fixture { agents, fleet }: &Fixture, deaths: Deaths) -> usize {
 
 pub(crate) fn tests() -> Vec<Group> {
     let mut walks = scenarios! { set_up;
-        dying_at_every_write_for_an_agent,
+        pull_delivery_and_migration_survive_a_crash_after_every_write,
     };
     for deaths in full_strides() {
         walks = walks.then(&name_of(deaths), &[], move |fixture| {
@@ -200,7 +200,7 @@ fn set_up() -> Fixture {
 }
 
 /// The hub never gets further than one write.
-fn dying_at_every_write_for_an_agent(fixture: &Fixture) {
+fn pull_delivery_and_migration_survive_a_crash_after_every_write(fixture: &Fixture) {
     let deaths = Deaths {
         mode: "after",
         first: 1,

@@ -250,8 +250,8 @@ fn removes(fleet: &Fleet, hub: &mut Mortal<'_>) {
 
 pub(crate) fn tests() -> Vec<Group> {
     let mut walks = scenarios! { set_up;
-        losing_every_other_answer,
-        dying_at_every_write_of_runs,
+        update_runs_survive_losing_every_other_response,
+        update_runs_survive_a_crash_after_every_write,
     };
     for deaths in full_strides() {
         walks = walks.then(&name_of(deaths), &[], move |fleet| {
@@ -286,7 +286,7 @@ fn set_up() -> Fleet {
 }
 
 /// The hub doesn't learn whether these writes have succeeded.
-fn losing_every_other_answer(fleet: &Fleet) {
+fn update_runs_survive_losing_every_other_response(fleet: &Fleet) {
     let deaths = Deaths {
         mode: "lost",
         first: 2,
@@ -296,7 +296,7 @@ fn losing_every_other_answer(fleet: &Fleet) {
     assert!(lost > WRITES / 4, "lost {lost} answers");
 }
 
-fn dying_at_every_write_of_runs(fleet: &Fleet) {
+fn update_runs_survive_a_crash_after_every_write(fleet: &Fleet) {
     let deaths = Deaths {
         mode: "after",
         first: 1,

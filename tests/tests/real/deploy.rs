@@ -118,24 +118,35 @@ pub(crate) fn tests() -> Vec<Group> {
         manifests::tests(),
         platforms::tests(),
         scenarios! { set_up;
-            applying_again_changes_nothing,
-            its_pods_are_admitted,
-            the_account_may_what_it_needs,
-            the_account_touches_members_namespaces_only,
-            the_hub_starts_as_deployed,
-            an_agent_gets_its_rights after [the_hub_starts_as_deployed],
-            a_member_joins after [the_hub_starts_as_deployed],
-            an_app_lives after [a_member_joins],
-            examples::an_addon_creates_its_namespace after [a_member_joins],
-            examples::sync_waves_have_no_workload_on_the_hub after [a_member_joins],
-            a_member_with_narrow_rights_says_what_is_forbidden after [the_hub_starts_as_deployed],
-            tokens_are_renewed after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
-            the_hub_lacked_no_right after [an_agent_gets_its_rights, an_app_lives, an_addon_creates_its_namespace, tokens_are_renewed],
-            the_members_leave after [a_member_joins, a_member_with_narrow_rights_says_what_is_forbidden],
-            all_of_it_can_be_removed after [the_members_leave],
+            reapplying_the_manifests_changes_nothing,
+            hub_pods_pass_pod_security_and_guard_rails,
+            hub_account_has_only_the_rights_it_needs,
+            guard_rail_confines_the_hub_account_to_member_namespaces,
+            hub_starts_with_the_arguments_of_its_deployment,
+            hub_grants_and_revokes_the_rights_of_an_agent after [hub_starts_with_the_arguments_of_its_deployment],
+            member_joins_with_the_shipped_rights after [hub_starts_with_the_arguments_of_its_deployment],
+            app_is_placed_updated_and_deleted_with_the_shipped_rights after [member_joins_with_the_shipped_rights],
+            examples::an_addon_creates_its_namespace after [member_joins_with_the_shipped_rights],
+            examples::sync_waves_example_creates_no_workload_on_the_hub after [member_joins_with_the_shipped_rights],
+            member_with_narrow_rights_reports_forbidden_kinds after [hub_starts_with_the_arguments_of_its_deployment],
+            tokens_are_renewed after [
+                member_joins_with_the_shipped_rights,
+                member_with_narrow_rights_reports_forbidden_kinds,
+            ],
+            no_hub_request_was_unexpectedly_forbidden after [
+                hub_grants_and_revokes_the_rights_of_an_agent,
+                app_is_placed_updated_and_deleted_with_the_shipped_rights,
+                an_addon_creates_its_namespace,
+                tokens_are_renewed,
+            ],
+            members_leave_with_the_shipped_rights after [
+                member_joins_with_the_shipped_rights,
+                member_with_narrow_rights_reports_forbidden_kinds,
+            ],
+            deleting_the_kustomization_removes_everything after [members_leave_with_the_shipped_rights],
         }.build(),
         scenarios! { || Fleet::up("narrow", 1);
-            a_hub_with_narrow_rights_places_what_it_may,
+            hub_with_narrow_rights_places_only_the_allowed_kinds,
         }.build(),
     ]
 }
@@ -153,7 +164,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn applying_again_changes_nothing(fleet: &Fleet) {
+fn reapplying_the_manifests_changes_nothing(fleet: &Fleet) {
     let versions = || {
         fleet.get(
             "hub",
@@ -168,7 +179,7 @@ fn applying_again_changes_nothing(fleet: &Fleet) {
 }
 
 /// Pod Security (the namespace is `restricted`) and the guard rails admit a Pod from the ReplicaSet controller.
-fn its_pods_are_admitted(fleet: &Fleet) {
+fn hub_pods_pass_pod_security_and_guard_rails(fleet: &Fleet) {
     let deployment = fleet.kubectl("hub", "get deploy windlass-hub -n fleet-system -o json");
     let mut pod = serde_json::from_str::<Value>(&deployment).unwrap()["spec"]["template"].take();
     pod["apiVersion"] = json!("v1");
@@ -185,7 +196,7 @@ fn its_pods_are_admitted(fleet: &Fleet) {
     assert!(error.contains("allowPrivilegeEscalation"), "{error}");
 }
 
-fn the_account_may_what_it_needs(fleet: &Fleet) {
+fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
     let rows = [
         ("create leases.coordination.k8s.io -n fleet-system", "yes"),
         (
@@ -266,7 +277,7 @@ fn the_account_may_what_it_needs(fleet: &Fleet) {
 }
 
 /// A guard rail narrows the account's RBAC rights.
-fn the_account_touches_members_namespaces_only(fleet: &Fleet) {
+fn guard_rail_confines_the_hub_account_to_member_namespaces(fleet: &Fleet) {
     fleet.kubectl("hub", "create ns fleet-member-try");
     fleet.kubectl("hub", "create ns bystander");
     let role = |namespace: &str| {
@@ -292,12 +303,12 @@ fn the_account_touches_members_namespaces_only(fleet: &Fleet) {
     fleet.kubectl("hub", "delete ns bystander fleet-member-try --wait=false");
 }
 
-fn the_hub_starts_as_deployed(fleet: &mut Fleet) {
+fn hub_starts_with_the_arguments_of_its_deployment(fleet: &mut Fleet) {
     start_hub_as_deployed(fleet);
 }
 
 /// The account's rights are enough to grant an agent its rights, and to revoke them.
-fn an_agent_gets_its_rights(fleet: &Fleet) {
+fn hub_grants_and_revokes_the_rights_of_an_agent(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     fleet.apply(
         "hub",
@@ -333,11 +344,11 @@ fn an_agent_gets_its_rights(fleet: &Fleet) {
     drop(agents);
 }
 
-fn a_member_joins(fleet: &Fleet) {
+fn member_joins_with_the_shipped_rights(fleet: &Fleet) {
     fleet.join("member-1");
 }
 
-fn an_app_lives(fleet: &Fleet) {
+fn app_is_placed_updated_and_deleted_with_the_shipped_rights(fleet: &Fleet) {
     fleet.apply("hub", APP);
     fleet.kubectl(
         "hub",
@@ -371,7 +382,7 @@ fn an_app_lives(fleet: &Fleet) {
 }
 
 /// Uses the example file from the docs.
-fn a_member_with_narrow_rights_says_what_is_forbidden(fleet: &Fleet) {
+fn member_with_narrow_rights_reports_forbidden_kinds(fleet: &Fleet) {
     let (hub, member) = (fleet.kubeconfig("hub"), fleet.kubeconfig("member-2"));
     let rights = root().join("docs/examples/member-rights.yaml");
     let text = |path: &Path| path.to_string_lossy().into_owned();
@@ -457,7 +468,7 @@ fn tokens_are_renewed(fleet: &Fleet) {
 }
 
 /// Only member-2, which has narrow rights, may refuse requests.
-fn the_hub_lacked_no_right(fleet: &Fleet) {
+fn no_hub_request_was_unexpectedly_forbidden(fleet: &Fleet) {
     let missing: Vec<String> = forbidden(fleet)
         .into_iter()
         .filter(|line| !line.contains("target=\"member-2\""))
@@ -476,7 +487,7 @@ fn leave(fleet: &Fleet, member: &str) {
     fleet.windlass(&args).unwrap();
 }
 
-fn the_members_leave(fleet: &Fleet) {
+fn members_leave_with_the_shipped_rights(fleet: &Fleet) {
     leave(fleet, "member-1");
     leave(fleet, "member-2");
     let label = "secret -n fleet-system -l windlass.dev/cluster";
@@ -489,7 +500,7 @@ fn the_members_leave(fleet: &Fleet) {
 }
 
 /// Follows the documented removal. The guard rails don't block an administrator.
-fn all_of_it_can_be_removed(fleet: &mut Fleet) {
+fn deleting_the_kustomization_removes_everything(fleet: &mut Fleet) {
     fleet.kill_hub();
     let folder = root().join("deploy");
     fleet.kubectl(
@@ -524,7 +535,7 @@ impl Drop for Overlay {
     }
 }
 
-fn a_hub_with_narrow_rights_places_what_it_may(fleet: &mut Fleet) {
+fn hub_with_narrow_rights_places_only_the_allowed_kinds(fleet: &mut Fleet) {
     let overlay = Overlay::new(
         "narrow",
         "resources: [../../crds, ../../deploy/base]\n\

@@ -1,4 +1,4 @@
-//! A cluster ends up with the manifest, whatever it had before and whoever has edited it.
+//! A cluster ends up with the manifest, regardless of its previous state and of edits by other tools.
 
 mod cases;
 mod property;
@@ -12,13 +12,13 @@ use crate::drift::app::MEMBER;
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            cases::a_takeover_removes_only_what_is_in_the_way,
-            cases::a_key_that_leaves_string_data_is_removed,
-            cases::controllers_fill_in_placeholders,
+            cases::takeover_removes_only_conflicting_fields,
+            cases::key_removed_from_string_data_is_removed_from_the_secret,
+            cases::empty_fields_filled_in_by_controllers_are_kept,
             cases::aks_may_add_to_the_selectors_of_webhooks,
-            cases::a_stamp_is_no_difference,
-            cases::ignore_rules_work_or_are_reported,
-            property::every_history_ends_with_the_manifest,
+            cases::annotation_added_on_every_write_is_not_a_difference,
+            cases::ignore_rules_support_wildcards_and_warn_if_unmatched,
+            property::objects_converge_to_their_manifests_after_any_edit_history,
         }
         .build(),
     ]

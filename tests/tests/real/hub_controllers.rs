@@ -58,10 +58,13 @@ spec:
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            what_the_hubs_controllers_make_stays_there,
-            text_arrives_unchanged,
-            a_namespace_stays_with_the_members_own_claim after [what_the_hubs_controllers_make_stays_there],
-        }.build(),
+            objects_created_by_controllers_on_the_hub_are_not_placed,
+            unusual_characters_reach_the_member_unchanged,
+            namespace_with_a_pvc_created_on_the_member_is_kept after [
+                objects_created_by_controllers_on_the_hub_are_not_placed,
+            ],
+        }
+        .build(),
     ]
 }
 
@@ -76,7 +79,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn what_the_hubs_controllers_make_stays_there(fleet: &Fleet) {
+fn objects_created_by_controllers_on_the_hub_are_not_placed(fleet: &Fleet) {
     let get =
         |cluster: &str, what: &str, path: &str| fleet.get(cluster, &format!("{what} -n own"), path);
     let names = "{.items[*].metadata.name}";
@@ -122,7 +125,7 @@ fn what_the_hubs_controllers_make_stays_there(fleet: &Fleet) {
 }
 
 /// Uses control characters and other unusual code points, in a pseudo-random order that is the same in each run.
-fn text_arrives_unchanged(fleet: &Fleet) {
+fn unusual_characters_reach_the_member_unchanged(fleet: &Fleet) {
     let codes = (0..0x300)
         .chain(0x2000..0x2100)
         .chain([0xfeff, 0xfffd, 0xfffe, 0xffff, 0x1f6a2]);
@@ -156,7 +159,7 @@ fn text_arrives_unchanged(fleet: &Fleet) {
 }
 
 /// The PVC holds the member's own data.
-fn a_namespace_stays_with_the_members_own_claim(fleet: &Fleet) {
+fn namespace_with_a_pvc_created_on_the_member_is_kept(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp own --timeout=60s");
     let path = "{.metadata.name}{.metadata.deletionTimestamp}";
     assert_eq!(fleet.get(MEMBER, "pvc data-db-0 -n own", path), "data-db-0");

@@ -18,18 +18,18 @@ const FLAGS: [&str; 1] = ["--allowed-in-namespaced-placements=quota"];
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { || Fleet::up("kubefleet", 0);
-            crds_are_replaced,
-            nothing_is_rolled_out after [crds_are_replaced],
-            a_restart_writes_nothing after [nothing_is_rolled_out],
-            what_was_written_since_counts_for_kubefleet after [nothing_is_rolled_out],
-            no_snapshot_takes_a_name_that_is_in_use after [nothing_is_rolled_out],
+            crds_replace_those_of_another_field_manager,
+            taking_over_from_kubefleet_causes_no_rollout after [crds_replace_those_of_another_field_manager],
+            hub_restart_writes_nothing after [taking_over_from_kubefleet_causes_no_rollout],
+            new_snapshots_have_the_hashes_that_kubefleet_expects after [taking_over_from_kubefleet_causes_no_rollout],
+            new_snapshots_skip_names_that_bindings_still_use after [taking_over_from_kubefleet_causes_no_rollout],
         }
         .build(),
     ]
 }
 
 /// The CRDs replace those of another field manager, and applying them again changes nothing.
-fn crds_are_replaced(fleet: &Fleet) {
+fn crds_replace_those_of_another_field_manager(fleet: &Fleet) {
     let crds = root().join("crds");
     let apply = |how: &str| fleet.kubectl("hub", &format!("apply {how} -k {}", crds.display()));
     let installed = fleet.windlass(&["crds"]).unwrap();
@@ -65,7 +65,7 @@ fn counts(lines: &[String]) -> BTreeMap<String, u64> {
     counts
 }
 
-fn nothing_is_rolled_out(fleet: &mut Fleet) {
+fn taking_over_from_kubefleet_causes_no_rollout(fleet: &mut Fleet) {
     load(fleet);
     let before = now_stored(fleet);
     fleet.start_hub_with(&FLAGS);
@@ -114,7 +114,7 @@ fn is_expected(change: &str) -> bool {
         })
 }
 
-fn a_restart_writes_nothing(fleet: &mut Fleet) {
+fn hub_restart_writes_nothing(fleet: &mut Fleet) {
     let before = now_stored(fleet);
     fleet.kill_hub();
     fleet.start_hub_with(&FLAGS);
@@ -123,7 +123,7 @@ fn a_restart_writes_nothing(fleet: &mut Fleet) {
     assert_eq!(changes(&before, &now_stored(fleet)), [""; 0]);
 }
 
-fn what_was_written_since_counts_for_kubefleet(fleet: &Fleet) {
+fn new_snapshots_have_the_hashes_that_kubefleet_expects(fleet: &Fleet) {
     let posts = ["namespace blog", "configmap posts -n blog"];
     assert!(is_latest_of(fleet, "blog", &posts), "as KubeFleet left it");
     let edit = r#"patch configmap posts -n blog --type=merge -p {"data":{"first":"2"}}"#;
@@ -151,7 +151,7 @@ fn what_was_written_since_counts_for_kubefleet(fleet: &Fleet) {
 
 /// Simulates a restore into a new hub. The placement has a new UID, so the garbage collector deletes its snapshots, and
 /// the bindings name snapshots that are gone.
-fn no_snapshot_takes_a_name_that_is_in_use(fleet: &mut Fleet) {
+fn new_snapshots_skip_names_that_bindings_still_use(fleet: &mut Fleet) {
     fleet.kill_hub();
     let of = "-l kubernetes-fleet.io/parent-CRP=bank";
     let bindings = |fleet: &Fleet| -> Objects {

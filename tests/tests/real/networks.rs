@@ -109,8 +109,8 @@ struct Fixture {
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         idle_watches_share_a_connection_that_stays_open,
-        watches_resume_after_a_silent_connection,
-        throttling::watches_wait_as_asked_and_resume_without_a_list,
+        watches_resume_after_a_connection_is_silently_dropped,
+        throttling::throttled_watches_honour_retry_after_and_resume_without_relisting,
         member::one_connection_serves_a_member_and_is_replaced_when_silent,
         a_new_certificate_authority_is_used_without_a_restart,
     };
@@ -209,7 +209,7 @@ fn idle_watches_share_a_connection_that_stays_open(Fixture { hub, balancer, .. }
     );
 }
 
-fn watches_resume_after_a_silent_connection(
+fn watches_resume_after_a_connection_is_silently_dropped(
     Fixture {
         hub,
         fleet,

@@ -23,14 +23,14 @@ pub(crate) fn tests() -> Vec<Group> {
         causes::tests(),
         image::tests(),
         scenarios! { || Cluster::up("pod", 2);
-            the_previous_version_is_installed,
-            it_runs_without_privileges after [the_previous_version_is_installed],
-            the_dashboard_asks_for_a_token after [the_previous_version_is_installed],
-            a_standby_replaces_a_deleted_pod after [the_previous_version_is_installed],
-            upgrades_and_rollbacks_include_the_crds after [the_previous_version_is_installed],
-            it_survives_a_restart_of_the_node after [the_previous_version_is_installed],
-            monitoring::every_expression_has_data after [the_previous_version_is_installed],
-            uninstalling_keeps_the_apps after [every_expression_has_data],
+            chart_installs_a_working_previous_version,
+            hub_container_runs_without_privileges after [chart_installs_a_working_previous_version],
+            the_dashboard_asks_for_a_token after [chart_installs_a_working_previous_version],
+            a_standby_replaces_a_deleted_pod after [chart_installs_a_working_previous_version],
+            upgrades_and_rollbacks_include_the_crds after [chart_installs_a_working_previous_version],
+            hub_survives_a_node_restart after [chart_installs_a_working_previous_version],
+            monitoring::every_alert_and_dashboard_query_returns_data after [chart_installs_a_working_previous_version],
+            uninstalling_keeps_the_apps after [every_alert_and_dashboard_query_returns_data],
         }
         .build(),
         takeover::tests(),
@@ -54,7 +54,7 @@ fn app(cluster: &Cluster) -> String {
 }
 
 /// The previous version is this chart with a lower number, another image and one different CRD.
-fn the_previous_version_is_installed(cluster: &Cluster) {
+fn chart_installs_a_working_previous_version(cluster: &Cluster) {
     let notes = cluster.run(
         "cp -r $REPO/deploy/chart previous
          sed -i -E 's/^(version|appVersion): .*/\\1: 0.0.1/' previous/Chart.yaml
@@ -80,7 +80,7 @@ fn the_previous_version_is_installed(cluster: &Cluster) {
 }
 
 /// Asks the kernel, not the Pod's spec.
-fn it_runs_without_privileges(cluster: &Cluster) {
+fn hub_container_runs_without_privileges(cluster: &Cluster) {
     let id = cluster
         .get(PODS, "{.items[0].status.containerStatuses[0].containerID}")
         .replace("containerd://", "");
@@ -168,7 +168,7 @@ fn upgrades_and_rollbacks_include_the_crds(cluster: &Cluster) {
     }
 }
 
-fn it_survives_a_restart_of_the_node(cluster: &Cluster) {
+fn hub_survives_a_node_restart(cluster: &Cluster) {
     cluster.fleet.control("stop", "node");
     cluster.fleet.control("start", "node");
     within(Duration::from_secs(180), "the container runs again", || {

@@ -15,10 +15,10 @@ pub(crate) fn tests() -> Vec<Group> {
         scenarios! { set_up;
             // This one must be first. A placement of a namespace makes the hub watch all kinds, and for a kind that it
             // has listed before, the hub reports that the object can't be read.
-            a_kind_that_cannot_be_converted_stops_who_selects_it,
-            drains::a_drain_says_what_it_leaves_and_goes_on_where_it_stopped,
-            drains::a_cluster_is_drained_as_the_page_says after [a_drain_says_what_it_leaves_and_goes_on_where_it_stopped],
-            why_pods_are_refused_is_passed_on,
+            broken_conversion_webhook_blocks_only_affected_placements,
+            drains::drain_lists_remaining_placements_and_can_be_resumed,
+            drains::documented_commands_drain_a_cluster after [drain_lists_remaining_placements_and_can_be_resumed],
+            quota_error_for_pods_appears_in_the_placement_status,
         }.build(),
     ]
 }
@@ -33,7 +33,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn why_pods_are_refused_is_passed_on(fleet: &Fleet) {
+fn quota_error_for_pods_appears_in_the_placement_status(fleet: &Fleet) {
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: full}}";
     let quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: full}, spec: {hard: {pods: '0'}}}";
     fleet.apply("member-1", &format!("{namespace}\n---\n{quota}"));
@@ -59,7 +59,7 @@ spec:
 }
 
 /// If a kind's conversion webhook is down, only the placement with an object of that kind stops, and it reports why.
-fn a_kind_that_cannot_be_converted_stops_who_selects_it(fleet: &Fleet) {
+fn broken_conversion_webhook_blocks_only_affected_placements(fleet: &Fleet) {
     let broken = |webhook: &str| {
         format!(
             "

@@ -136,12 +136,14 @@ impl Fixture {
 
 pub(crate) fn tests() -> Vec<Group> {
     let scenarios = scenarios! { Fixture::up;
-        a_restored_member_is_put_right,
-        objects_come_back_with_an_owner_that_exists,
-        a_standby_sees_what_happens_after_a_restore,
-        a_placement_of_a_later_version_is_left_alone after [a_restored_member_is_put_right],
-        an_outage_is_over_soon_after_its_end,
-        what_the_hub_refuses_is_told,
+        member_restored_from_a_backup_is_brought_up_to_date,
+        objects_recreated_after_a_restore_have_an_existing_owner,
+        standby_sees_new_changes_after_a_hub_restore,
+        unreadable_placement_of_a_newer_version_is_left_alone after [
+            member_restored_from_a_backup_is_brought_up_to_date,
+        ],
+        delivery_resumes_soon_after_an_api_server_outage,
+        rejected_snapshot_write_is_reported_in_the_status,
     };
     let scenarios = scenarios.after_each(|Fixture { fleet, before, .. }| {
         assert_eq!(running(fleet, "web"), *before);
@@ -151,7 +153,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 /// A webhook on the hub that is down keeps the next version from being stored.
-fn what_the_hub_refuses_is_told(fixture: &mut Fixture) {
+fn rejected_snapshot_write_is_reported_in_the_status(fixture: &mut Fixture) {
     let fleet = fixture.without_leader();
     let hub = started(fleet);
     eventually("it leads", || hub.leads());
@@ -194,7 +196,7 @@ webhooks:
     });
 }
 
-fn a_restored_member_is_put_right(fixture: &Fixture) {
+fn member_restored_from_a_backup_is_brought_up_to_date(fixture: &Fixture) {
     let (fleet, leader) = fixture.with_leader();
     fleet.control("backup", "member-1");
     fleet.apply("hub", &app("web", "2"));
@@ -224,7 +226,7 @@ fn a_restored_member_is_put_right(fixture: &Fixture) {
 
 /// After a restore, the hub can see that objects are missing before it sees that their AppliedWork is. Here it never
 /// sees that: the restored role doesn't allow another list of AppliedWorks.
-fn objects_come_back_with_an_owner_that_exists(fixture: &Fixture) {
+fn objects_recreated_after_a_restore_have_an_existing_owner(fixture: &Fixture) {
     let (fleet, hub) = fixture.with_leader();
     let set_rules = |rules: &str| {
         let patch = format!(r#"{{"rules":{}}}"#, rules.replace([' ', '\n'], ""));
@@ -269,7 +271,7 @@ fn objects_come_back_with_an_owner_that_exists(fixture: &Fixture) {
     assert_eq!(updates(), before);
 }
 
-fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
+fn standby_sees_new_changes_after_a_hub_restore(fixture: &mut Fixture) {
     let Fixture { fleet, leader, .. } = fixture;
     let standby = started(fleet);
     fleet.control("backup", "hub");
@@ -315,7 +317,7 @@ fn a_standby_sees_what_happens_after_a_restore(fixture: &mut Fixture) {
     *leader = Some(standby);
 }
 
-fn a_placement_of_a_later_version_is_left_alone(fixture: &mut Fixture) {
+fn unreadable_placement_of_a_newer_version_is_left_alone(fixture: &mut Fixture) {
     let fleet = fixture.without_leader();
     let crds = fleet.windlass(&["crds"]).unwrap();
     let words: Vec<&str> = crds.lines().collect();
@@ -438,7 +440,7 @@ fn tunnel(client: TcpStream, open: &Mutex<Option<Vec<TcpStream>>>) -> std::io::R
     Ok(())
 }
 
-fn an_outage_is_over_soon_after_its_end(fixture: &mut Fixture) {
+fn delivery_resumes_soon_after_an_api_server_outage(fixture: &mut Fixture) {
     let fleet = fixture.without_leader();
     let way = Way::new();
     let mut hub = fleet.spawn_hub_with(&way.kubeconfig(fleet), &[], &ENVIRONMENT);

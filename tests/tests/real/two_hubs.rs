@@ -133,11 +133,17 @@ fn all_available(hub: &Fleet) -> bool {
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            tokens_last,
-            a_cluster_moves_to_another_hub,
-            an_old_hub_comes_back after [a_cluster_moves_to_another_hub],
-            two_copies_of_one_hub_stop after [an_old_hub_comes_back],
-            a_cluster_leaves_while_somebody_writes after [a_cluster_moves_to_another_hub],
+            member_tokens_are_long_lived_despite_a_short_expiry_limit,
+            take_over_moves_a_cluster_to_another_hub_unchanged,
+            restarted_old_hub_leaves_a_taken_over_cluster_alone after [
+                take_over_moves_a_cluster_to_another_hub_unchanged,
+            ],
+            two_copies_of_a_hub_stop_delivering_until_one_takes_over after [
+                restarted_old_hub_leaves_a_taken_over_cluster_alone,
+            ],
+            leaving_keeps_objects_despite_a_concurrent_writer after [
+                take_over_moves_a_cluster_to_another_hub_unchanged,
+            ],
         }
         .build(),
     ]
@@ -170,7 +176,7 @@ fn set_up() -> Hubs {
 }
 
 /// A token lasts at least a month, even if the cluster issues only short-lived ones.
-fn tokens_last(Hubs { old, new }: &Hubs) {
+fn member_tokens_are_long_lived_despite_a_short_expiry_limit(Hubs { old, new }: &Hubs) {
     join(new, new, "short", "member-1", &[]).unwrap();
     let expires = |hub: &Fleet, name: &str| {
         let secret = format!("secret windlass-cluster-{name} -n fleet-system");
@@ -202,7 +208,7 @@ fn tokens_last(Hubs { old, new }: &Hubs) {
     });
 }
 
-fn a_cluster_moves_to_another_hub(Hubs { old, new }: &Hubs) {
+fn take_over_moves_a_cluster_to_another_hub_unchanged(Hubs { old, new }: &Hubs) {
     let before = state(old, "member-1");
     let refused = join(new, old, "member-1", "member-1", &[]).unwrap_err();
     for words in ["managed by another hub, https://127.0.0.1", "--take-over"] {
@@ -241,7 +247,7 @@ fn a_cluster_moves_to_another_hub(Hubs { old, new }: &Hubs) {
 }
 
 /// The old hub is off while the new one takes a cluster over, and starts again.
-fn an_old_hub_comes_back(Hubs { old, new }: &mut Hubs) {
+fn restarted_old_hub_leaves_a_taken_over_cluster_alone(Hubs { old, new }: &mut Hubs) {
     old.kill_hub();
     let before = state(old, "member-2");
     join(new, old, "member-2", "member-2", &["--take-over"]).unwrap();
@@ -279,7 +285,7 @@ fn an_old_hub_comes_back(Hubs { old, new }: &mut Hubs) {
 }
 
 /// From here on, the old hub is a copy of the new one, as after a restore of its etcd.
-fn two_copies_of_one_hub_stop(Hubs { old, new }: &mut Hubs) {
+fn two_copies_of_a_hub_stop_delivering_until_one_takes_over(Hubs { old, new }: &mut Hubs) {
     let uid = new.get("hub", "ns kube-system", "{.metadata.uid}");
     let before = state(old, "member-2");
     old.kill_hub();
@@ -309,7 +315,7 @@ fn two_copies_of_one_hub_stop(Hubs { old, new }: &mut Hubs) {
 
 /// Another writer restores the owner references until it sees that the AppliedWork is being deleted. A hub that ignores
 /// claims would do the same.
-fn a_cluster_leaves_while_somebody_writes(Hubs { old: members, new }: &Hubs) {
+fn leaving_keeps_objects_despite_a_concurrent_writer(Hubs { old: members, new }: &Hubs) {
     // Removing an annotation increments a Deployment's generation, so compare the spec instead.
     let spec = "{.metadata.uid} {.spec}";
     let before = state_by(members, "member-1", spec);

@@ -65,11 +65,11 @@ const PULL_SECRETS: &str = "{.imagePullSecrets[*].name}";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        what_an_author_wrote_arrives,
-        what_is_left_out_is_listed_with_its_reason after [what_an_author_wrote_arrives],
-        a_change_of_what_an_author_wrote_arrives after [what_an_author_wrote_arrives],
+        authored_fields_reach_the_member,
+        omitted_objects_and_fields_are_listed_with_reasons after [authored_fields_reach_the_member],
+        changes_to_authored_fields_reach_the_member after [authored_fields_reach_the_member],
     };
-    let alone = scenarios! { an_account_stays_selected_although_the_status_omits_it, };
+    let alone = scenarios! { service_account_stays_selected_when_the_status_is_truncated, };
     vec![list.build(), alone.build()]
 }
 
@@ -83,7 +83,7 @@ fn arrives(fleet: &Fleet, object: &str, path: &str, expected: &str) {
     });
 }
 
-fn what_an_author_wrote_arrives(fleet: &Fleet) {
+fn authored_fields_reach_the_member(fleet: &Fleet) {
     fleet.apply("hub", APP);
     for (object, path, expected) in [
         ("pvc orders", "{.spec.volumeName}", "orders"),
@@ -113,7 +113,7 @@ fn command(fleet: &Fleet, args: &[&str]) -> String {
     fleet.windlass(&all).unwrap()
 }
 
-fn what_is_left_out_is_listed_with_its_reason(fleet: &Fleet) {
+fn omitted_objects_and_fields_are_listed_with_reasons(fleet: &Fleet) {
     eventually("the status mentions what a person would miss", || {
         let message = condition(fleet, "shop", "Scheduled", "message");
         message.contains("left out: metadata.finalizers of ConfigMap shop/c (")
@@ -141,7 +141,7 @@ fn what_is_left_out_is_listed_with_its_reason(fleet: &Fleet) {
     assert!(json.contains(r#""reason": "helmRelease""#), "{json}");
 }
 
-fn a_change_of_what_an_author_wrote_arrives(fleet: &Fleet) {
+fn changes_to_authored_fields_reach_the_member(fleet: &Fleet) {
     let changed = APP
         .replace("30061", "30063")
         .replace(", imagePullSecrets: [{name: registry}]", "");
@@ -151,7 +151,7 @@ fn a_change_of_what_an_author_wrote_arrives(fleet: &Fleet) {
 }
 
 /// In a large fleet, the status has no space for all selected resources.
-fn an_account_stays_selected_although_the_status_omits_it() {
+fn service_account_stays_selected_when_the_status_is_truncated() {
     let mut fleet = fleets::joined("authored-omitted", &["member-1"]);
     fleet.apply("hub", APP);
     let has_account = |fleet: &Fleet| {

@@ -61,13 +61,13 @@ fn others_go_on(fleet: &Fleet, members: &[&str], change: &str) {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_kind_that_there_is_not,
-        a_selector_that_matches_nothing,
-        reserved_namespaces,
-        more_than_can_be_stored,
-        what_a_member_refuses,
-        long_names,
-        a_member_that_hangs,
+        unknown_kind_is_reported_until_its_crd_is_installed,
+        selector_without_matches_is_reported_until_it_matches,
+        reserved_namespaces_are_rejected_by_name,
+        oversized_object_is_reported_and_the_last_snapshot_stays,
+        object_rejected_by_a_member_is_reported_and_retried,
+        name_length_limit_applies_only_to_placements_and_clusters,
+        hanging_member_does_not_block_other_members,
     };
     vec![list.build()]
 }
@@ -80,7 +80,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn a_kind_that_there_is_not(fleet: &Fleet) {
+fn unknown_kind_is_reported_until_its_crd_is_installed(fleet: &Fleet) {
     let selector = "{group: example.com, version: v1, kind: Gadget, name: g}";
     fleet.apply("hub", &placement("unknown", selector));
     eventually("the kind is named", || {
@@ -117,7 +117,7 @@ fn a_kind_that_there_is_not(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp unknown --timeout=60s");
 }
 
-fn a_selector_that_matches_nothing(fleet: &Fleet) {
+fn selector_without_matches_is_reported_until_it_matches(fleet: &Fleet) {
     fleet.apply("hub", &of_namespace("nothing"));
     eventually("that nothing is selected is said", || {
         condition(fleet, "nothing", "Scheduled", "status") == "True"
@@ -135,7 +135,7 @@ fn a_selector_that_matches_nothing(fleet: &Fleet) {
     });
 }
 
-fn reserved_namespaces(fleet: &Fleet) {
+fn reserved_namespaces_are_rejected_by_name(fleet: &Fleet) {
     for name in ["kube-system", "fleet-system", "default"] {
         let selector = format!("{{group: '', version: v1, kind: Namespace, name: {name}}}");
         fleet.apply("hub", &placement("reserved", &selector));
@@ -151,7 +151,7 @@ fn reserved_namespaces(fleet: &Fleet) {
 }
 
 /// The data fits in a ConfigMap, but not in a snapshot. Snapshots are JSON, where each newline takes two characters.
-fn more_than_can_be_stored(fleet: &Fleet) {
+fn oversized_object_is_reported_and_the_last_snapshot_stays(fleet: &Fleet) {
     fleet.apply(
         "hub",
         &(namespace("large") + &config("large", "c", "small")),
@@ -189,7 +189,7 @@ fn more_than_can_be_stored(fleet: &Fleet) {
     });
 }
 
-fn what_a_member_refuses(fleet: &Fleet) {
+fn object_rejected_by_a_member_is_reported_and_retried(fleet: &Fleet) {
     fleet.apply("member-1", POLICY);
     eventually("the member refuses", || {
         let probe = config("default", "probe", "forbidden");
@@ -227,7 +227,7 @@ fn what_a_member_refuses(fleet: &Fleet) {
     });
 }
 
-fn long_names(fleet: &Fleet) {
+fn name_length_limit_applies_only_to_placements_and_clusters(fleet: &Fleet) {
     let name = format!("{}.{}", "n".repeat(200), "m".repeat(52));
     for (what, manifest) in [
         ("placement", of_namespace(&name)),
@@ -253,7 +253,7 @@ fn long_names(fleet: &Fleet) {
     });
 }
 
-fn a_member_that_hangs(fleet: &Fleet) {
+fn hanging_member_does_not_block_other_members(fleet: &Fleet) {
     let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
     fleet.control("pause", "member-1");
     // More placements than a lane holds. Deliveries to the hanging member must not block the others.

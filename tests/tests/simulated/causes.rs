@@ -27,8 +27,8 @@ spec:
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        limited_rights_are_enough,
-        a_missing_right_is_named after [limited_rights_are_enough],
+        limited_rights_suffice_to_report_why_a_workload_fails,
+        status_names_the_missing_right_to_list_pods after [limited_rights_suffice_to_report_why_a_workload_fails],
     };
     vec![list.build()]
 }
@@ -47,7 +47,7 @@ fn row(fleet: &Fleet) -> String {
     fleet.get("hub", "crp web", path)
 }
 
-fn limited_rights_are_enough(fleet: &Fleet) {
+fn limited_rights_suffice_to_report_why_a_workload_fails(fleet: &Fleet) {
     eventually("the row has the scheduler's message", || {
         row(fleet).starts_with("Deployment web/app can't be scheduled: 0/")
     });
@@ -56,7 +56,7 @@ fn limited_rights_are_enough(fleet: &Fleet) {
     assert!(roll_up.contains("ResourceNotAvailableYet"), "{roll_up}");
 }
 
-fn a_missing_right_is_named(fleet: &Fleet) {
+fn status_names_the_missing_right_to_list_pods(fleet: &Fleet) {
     let rules = fleet.get("member-1", "clusterrole windlass-hub", "{.rules}");
     let rules = rules.replace("\"pods\"", "\"endpoints\"");
     let patch = format!("{{\"rules\": {rules}}}");

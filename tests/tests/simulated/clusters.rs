@@ -54,23 +54,25 @@ spec:
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        refused::invalid_member_clusters_are_refused,
-        a_cluster_can_not_join_under_a_second_name,
+        refused::invalid_member_clusters_are_rejected,
+        cluster_cannot_join_under_a_second_name,
         taints_keep_new_placements_away,
-        profiles::cluster_profiles_are_kept,
-        credentials_are_rotated,
-        a_token_that_is_not_accepted_is_told_and_mended,
+        profiles::cluster_profiles_are_created_and_kept_up_to_date,
+        joining_again_rotates_the_credentials,
+        rejected_token_is_reported_until_it_is_replaced,
         a_token_is_renewed_when_it_is_due,
-        a_kubeconfig_that_reaches_outside_is_refused,
-        a_placement_can_not_decide_any_more,
-        a_purged_cluster_keeps_what_was_there_before after [a_placement_can_not_decide_any_more],
-        a_cluster_that_left_comes_back after [a_purged_cluster_keeps_what_was_there_before],
-        a_cluster_that_is_still_leaving_is_waited_for after [a_cluster_that_left_comes_back],
-        an_unreachable_cluster_leaves_things_behind_and_says_so after [
-            cluster_profiles_are_kept,
-            a_cluster_that_left_comes_back,
+        kubeconfig_with_plugins_or_file_paths_is_rejected,
+        broken_selector_leaves_placed_objects_running,
+        purge_deletes_created_objects_and_keeps_adopted_ones after [broken_selector_leaves_placed_objects_running],
+        cluster_keeps_its_objects_across_leave_and_rejoin after [purge_deletes_created_objects_and_keeps_adopted_ones],
+        join_waits_for_a_cluster_that_is_still_leaving after [cluster_keeps_its_objects_across_leave_and_rejoin],
+        removing_an_unreachable_cluster_reports_leftover_objects after [
+            cluster_profiles_are_created_and_kept_up_to_date,
+            cluster_keeps_its_objects_across_leave_and_rejoin,
         ],
-        a_cluster_that_was_given_up_comes_back after [an_unreachable_cluster_leaves_things_behind_and_says_so],
+        force_removed_cluster_rejoins_with_its_applied_work after [
+            removing_an_unreachable_cluster_reports_leftover_objects,
+        ],
     };
     vec![
         list.build(),
@@ -101,7 +103,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn a_cluster_can_not_join_under_a_second_name(fleet: &Fleet) {
+fn cluster_cannot_join_under_a_second_name(fleet: &Fleet) {
     let (hub, first) = (fleet.kubeconfig("hub"), fleet.kubeconfig("member-1"));
     let again = [
         "join",
@@ -202,7 +204,7 @@ fn taints_keep_new_placements_away(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp late bold --timeout=60s");
 }
 
-fn credentials_are_rotated(fleet: &Fleet) {
+fn joining_again_rotates_the_credentials(fleet: &Fleet) {
     let before = stored(fleet, "member-3");
     fleet.join("member-3");
     assert_ne!(
@@ -217,7 +219,7 @@ fn credentials_are_rotated(fleet: &Fleet) {
     );
 }
 
-fn a_token_that_is_not_accepted_is_told_and_mended(fleet: &Fleet) {
+fn rejected_token_is_reported_until_it_is_replaced(fleet: &Fleet) {
     let good = stored(fleet, "member-1");
     let mut bad = good.clone();
     bad["users"][0]["user"]["token"] = json!("broken");
@@ -278,7 +280,7 @@ fn a_token_is_renewed_when_it_is_due(fleet: &Fleet) {
     );
 }
 
-fn a_kubeconfig_that_reaches_outside_is_refused(fleet: &Fleet) {
+fn kubeconfig_with_plugins_or_file_paths_is_rejected(fleet: &Fleet) {
     let good = stored(fleet, "member-2");
     let exec = json!({ "command": "sh", "apiVersion": "client.authentication.k8s.io/v1" });
     for (pointer, field, value) in [
@@ -338,7 +340,7 @@ fn nothing_of_the_hubs(fleet: &Fleet, member: &str) {
 
 /// The placed objects keep running. In the scenarios that follow, clusters must be able to leave despite this
 /// placement.
-fn a_placement_can_not_decide_any_more(fleet: &Fleet) {
+fn broken_selector_leaves_placed_objects_running(fleet: &Fleet) {
     let stuck = "{apiVersion: v1, kind: Namespace, metadata: {name: stuck}}";
     fleet.apply("hub", stuck);
     fleet.apply("hub", &placement("stuck"));
@@ -361,7 +363,7 @@ fn stuck_condition(fleet: &Fleet, type_: &str, field: &str) -> String {
     fleet.get("hub", "crp stuck", &path)
 }
 
-fn a_purged_cluster_keeps_what_was_there_before(fleet: &Fleet) {
+fn purge_deletes_created_objects_and_keeps_adopted_ones(fleet: &Fleet) {
     fleet.kubectl("member-1", "create cm foreign -n app");
     // A busy hub may not have reported the reason when the first attempt times out.
     eventually("the command names what holds the cluster", || {
@@ -406,7 +408,7 @@ fn a_purged_cluster_keeps_what_was_there_before(fleet: &Fleet) {
     }
 }
 
-fn a_cluster_that_left_comes_back(fleet: &Fleet) {
+fn cluster_keeps_its_objects_across_leave_and_rejoin(fleet: &Fleet) {
     fleet.join("member-1");
     eventually("all is placed again", || is_on(fleet, "app", &MEMBERS));
     let said = fleet.leave("member-1", &[]).unwrap();
@@ -436,7 +438,7 @@ fn a_cluster_that_left_comes_back(fleet: &Fleet) {
 }
 
 /// A third-party finalizer holds the old MemberCluster. `join` waits until it is gone.
-fn a_cluster_that_is_still_leaving_is_waited_for(fleet: &Fleet) {
+fn join_waits_for_a_cluster_that_is_still_leaving(fleet: &Fleet) {
     let held = "{\"metadata\":{\"finalizers\":[\"kubernetes-fleet.io/membercluster-finalizer\",\"example.com/hold\"]}}";
     let released = "{\"metadata\":{\"finalizers\":null}}";
     let patch = |finalizers: &str| {
@@ -485,7 +487,7 @@ fn a_cluster_that_is_still_leaving_is_waited_for(fleet: &Fleet) {
     deliveries_go_on(fleet, "member-1");
 }
 
-fn an_unreachable_cluster_leaves_things_behind_and_says_so(fleet: &mut Fleet) {
+fn removing_an_unreachable_cluster_reports_leftover_objects(fleet: &mut Fleet) {
     fleet.kill_hub();
     fleet.start_hub_with(&["--force-delete-wait-time", "8s"]);
     eventually("the hub is connected", || {
@@ -538,7 +540,7 @@ fn an_unreachable_cluster_leaves_things_behind_and_says_so(fleet: &mut Fleet) {
     deliveries_go_on(fleet, "member-2");
 }
 
-fn a_cluster_that_was_given_up_comes_back(fleet: &Fleet) {
+fn force_removed_cluster_rejoins_with_its_applied_work(fleet: &Fleet) {
     fleet.control("start", "member-3");
     let work = fleet.get("member-3", "appliedwork app-work", "{.metadata.uid}");
     assert!(!work.is_empty(), "it was left behind");

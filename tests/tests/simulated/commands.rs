@@ -44,10 +44,10 @@ spec: {holderIdentity: earlier, leaseDurationSeconds: 1, renewTime: '2020-01-01T
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            every_command_reads_every_form,
+            every_command_accepts_every_form_of_placement_name,
             a_mistyped_name_is_an_error,
-            a_hub_without_an_election_is_not_called_stopped,
-            an_unreadable_object_is_named_and_never_counts_as_absent,
+            hub_without_leader_election_is_not_reported_as_stopped,
+            unreadable_object_is_reported_and_never_treated_as_absent,
         }
         .build(),
     ]
@@ -81,7 +81,7 @@ fn expect(fleet: &Fleet, command: &str, code: i32, parts: &[&str]) -> String {
     text
 }
 
-fn every_command_reads_every_form(fleet: &Fleet) {
+fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
     let long = "clusterresourceplacements.placement.kubernetes-fleet.io/web";
     let forms = [
         ("web", "web"),
@@ -177,7 +177,7 @@ fn a_mistyped_name_is_an_error(fleet: &Fleet) {
     }
 }
 
-fn a_hub_without_an_election_is_not_called_stopped(fleet: &mut Fleet) {
+fn hub_without_leader_election_is_not_reported_as_stopped(fleet: &mut Fleet) {
     let is_called_stopped =
         |fleet: &Fleet| windlass(fleet, "status").1.contains("No hub is running");
     fleet.kill_hub();
@@ -202,7 +202,7 @@ fn loosen_crds(fleet: &Fleet) {
     }
 }
 
-fn an_unreadable_object_is_named_and_never_counts_as_absent(fleet: &mut Fleet) {
+fn unreadable_object_is_reported_and_never_treated_as_absent(fleet: &mut Fleet) {
     fleet.kill_hub();
     loosen_crds(fleet);
     let later = "metadata: {name: later}";

@@ -40,12 +40,15 @@ fn binding(fleet: &Fleet, placement: &str, cluster: &str) -> String {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        what_makes_no_sense_is_refused,
-        a_budget_is_kept,
-        an_eviction_can_wait after [what_makes_no_sense_is_refused],
-        evictions_from_a_backup_evict_nothing after [a_budget_is_kept, an_eviction_can_wait],
-        what_is_on_its_way_does_not_get_around_a_budget,
-        evictions_work_under_external,
+        invalid_budgets_and_evictions_are_rejected,
+        evictions_respect_the_disruption_budget,
+        retrying_eviction_waits_until_the_budget_allows_it after [invalid_budgets_and_evictions_are_rejected],
+        evictions_restored_from_a_backup_are_not_executed after [
+            evictions_respect_the_disruption_budget,
+            retrying_eviction_waits_until_the_budget_allows_it,
+        ],
+        budget_also_protects_clusters_that_are_still_rolling_out,
+        evictions_work_with_the_external_strategy,
     };
     vec![list.build()]
 }
@@ -56,7 +59,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn what_makes_no_sense_is_refused(fleet: &Fleet) {
+fn invalid_budgets_and_evictions_are_rejected(fleet: &Fleet) {
     let refused = |manifest: &str, words: &str| {
         let error = fleet.try_kubectl("hub", "apply --server-side -f -", Some(manifest));
         let error = error.unwrap_err();
@@ -118,7 +121,7 @@ fn what_makes_no_sense_is_refused(fleet: &Fleet) {
     });
 }
 
-fn a_budget_is_kept(fleet: &Fleet) {
+fn evictions_respect_the_disruption_budget(fleet: &Fleet) {
     // The budget also applies if it is in the same file as the eviction.
     let first = binding(fleet, "web", "member-1");
     let manifests = [
@@ -176,7 +179,7 @@ fn a_budget_is_kept(fleet: &Fleet) {
 }
 
 /// Restored evictions have new UIDs and no status. The budget would allow them by now.
-fn evictions_from_a_backup_evict_nothing(fleet: &Fleet) {
+fn evictions_restored_from_a_backup_are_not_executed(fleet: &Fleet) {
     let bindings = || MEMBERS.map(|member| binding(fleet, "web", member));
     let before = bindings();
     for name in ["web-1", "web-of-member-1"] {
@@ -196,7 +199,7 @@ fn evictions_from_a_backup_evict_nothing(fleet: &Fleet) {
     assert_eq!(bindings(), before);
 }
 
-fn an_eviction_can_wait(fleet: &Fleet) {
+fn retrying_eviction_waits_until_the_budget_allows_it(fleet: &Fleet) {
     fleet.apply("hub", &budget("web", "{minAvailable: 100%}"));
     let before = binding(fleet, "web", "member-2");
     fleet.apply(
@@ -248,7 +251,7 @@ fn an_eviction_can_wait(fleet: &Fleet) {
 }
 
 /// A cluster in progress has not failed (docs/design.md#how-a-cluster-counts).
-fn what_is_on_its_way_does_not_get_around_a_budget(fleet: &Fleet) {
+fn budget_also_protects_clusters_that_are_still_rolling_out(fleet: &Fleet) {
     let deployment = "
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: d, namespace: slow}, spec: {selector: {matchLabels: {a: b}}, \
  template: {metadata: {labels: {a: b}}, spec: {nodeSelector: {no: node}, containers: [{name: c, image: c}]}}}}";
@@ -284,7 +287,7 @@ fn what_is_on_its_way_does_not_get_around_a_budget(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp slow");
 }
 
-fn evictions_work_under_external(fleet: &Fleet) {
+fn evictions_work_with_the_external_strategy(fleet: &Fleet) {
     let manifests = app("ext", "{placementType: PickAll}") + "  strategy: {type: External}\n";
     fleet.apply("hub", &manifests);
     let of_first = || binding(fleet, "ext", "member-1");

@@ -67,20 +67,20 @@ fn on_every_member(fleet: &Fleet, what: &str, path: &str, expected: &str) -> boo
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        places_everything,
+        placement_becomes_available_on_every_member,
         joining_twice_changes_nothing,
-        bad_objects_are_refused_with_the_field,
-        changes_roll_and_fields_that_leave_go after [places_everything],
-        edits_on_a_member_are_put_back after [places_everything],
-        what_is_no_longer_selected_is_pruned after [changes_roll_and_fields_that_leave_go],
-        a_restart_over_a_settled_fleet_writes_nothing after [
-            edits_on_a_member_are_put_back,
-            what_is_no_longer_selected_is_pruned,
+        invalid_placement_error_names_the_field,
+        changed_and_removed_fields_roll_out_to_members after [placement_becomes_available_on_every_member],
+        edits_on_a_member_are_reverted after [placement_becomes_available_on_every_member],
+        object_deleted_on_the_hub_is_pruned_from_members after [changed_and_removed_fields_roll_out_to_members],
+        hub_restart_writes_nothing_to_a_settled_fleet after [
+            edits_on_a_member_are_reverted,
+            object_deleted_on_the_hub_is_pruned_from_members,
         ],
-        external_follows_hand_edits,
-        a_member_that_is_down_is_unhealthy_and_recovers,
-        adopted_objects_survive_the_placement,
-        deleting_the_placement_removes_what_it_placed after [places_everything],
+        external_strategy_follows_manual_binding_edits,
+        stopped_member_is_unhealthy_until_it_restarts,
+        adopted_objects_survive_deletion_of_the_placement,
+        deleting_the_placement_removes_what_it_placed after [placement_becomes_available_on_every_member],
         a_cluster_leaves_with_its_workloads_in_place,
     };
     vec![list.build()]
@@ -93,7 +93,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn places_everything(fleet: &Fleet) {
+fn placement_becomes_available_on_every_member(fleet: &Fleet) {
     eventually("the app is available everywhere", || {
         is_settled(fleet, "web", "0")
     });
@@ -181,7 +181,7 @@ fn joining_twice_changes_nothing(fleet: &Fleet) {
     );
 }
 
-fn bad_objects_are_refused_with_the_field(fleet: &Fleet) {
+fn invalid_placement_error_names_the_field(fleet: &Fleet) {
     let rows = [
         ("policy: {placementType: PickN}", "numberOfClusters"),
         (
@@ -211,7 +211,7 @@ fn bad_objects_are_refused_with_the_field(fleet: &Fleet) {
     }
 }
 
-fn changes_roll_and_fields_that_leave_go(fleet: &Fleet) {
+fn changed_and_removed_fields_roll_out_to_members(fleet: &Fleet) {
     fleet.apply(
         "hub",
         &APP.replace("data: {a: '1', b: '1'}", "data: {b: '2'}"),
@@ -222,7 +222,7 @@ fn changes_roll_and_fields_that_leave_go(fleet: &Fleet) {
     eventually("the status says so", || is_settled(fleet, "web", "1"));
 }
 
-fn edits_on_a_member_are_put_back(fleet: &Fleet) {
+fn edits_on_a_member_are_reverted(fleet: &Fleet) {
     fleet.kubectl("member-2", "scale deploy app -n web --replicas=5");
     eventually("replicas are put back", || {
         fleet.get("member-2", "deploy app -n web", "{.spec.replicas}") == "2"
@@ -233,7 +233,7 @@ fn edits_on_a_member_are_put_back(fleet: &Fleet) {
     });
 }
 
-fn what_is_no_longer_selected_is_pruned(fleet: &Fleet) {
+fn object_deleted_on_the_hub_is_pruned_from_members(fleet: &Fleet) {
     fleet.kubectl("hub", "delete svc app -n web");
     eventually("the service is gone everywhere", || {
         on_every_member(fleet, "svc app -n web", "{.metadata.name}", "")
@@ -241,7 +241,7 @@ fn what_is_no_longer_selected_is_pruned(fleet: &Fleet) {
     eventually("the status says so", || is_settled(fleet, "web", "2"));
 }
 
-fn a_restart_over_a_settled_fleet_writes_nothing(fleet: &mut Fleet) {
+fn hub_restart_writes_nothing_to_a_settled_fleet(fleet: &mut Fleet) {
     let planes = ["hub", "member-1", "member-2", "member-3"];
     let served = |fleet: &Fleet| planes.map(|plane| fleet.served_writes(plane));
     drop(fleet.settled(|line| !line.contains("memberclusters/status")));
@@ -267,7 +267,7 @@ fn a_restart_over_a_settled_fleet_writes_nothing(fleet: &mut Fleet) {
     assert_eq!(served(fleet), settled, "by the API servers' count");
 }
 
-fn external_follows_hand_edits(fleet: &Fleet) {
+fn external_strategy_follows_manual_binding_edits(fleet: &Fleet) {
     fleet.apply(
         "hub",
         "{apiVersion: v1, kind: Namespace, metadata: {name: ext}}",
@@ -354,7 +354,7 @@ fn external_follows_hand_edits(fleet: &Fleet) {
     assert!(on_every_member(fleet, "ns ext", "{.status.phase}", ""));
 }
 
-fn a_member_that_is_down_is_unhealthy_and_recovers(fleet: &Fleet) {
+fn stopped_member_is_unhealthy_until_it_restarts(fleet: &Fleet) {
     let healthy = || {
         fleet.get(
             "hub",
@@ -372,7 +372,7 @@ fn a_member_that_is_down_is_unhealthy_and_recovers(fleet: &Fleet) {
     );
 }
 
-fn adopted_objects_survive_the_placement(fleet: &Fleet) {
+fn adopted_objects_survive_deletion_of_the_placement(fleet: &Fleet) {
     fleet.apply(
         "member-1",
         "{apiVersion: v1, kind: Namespace, metadata: {name: old}}",

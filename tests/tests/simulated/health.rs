@@ -11,11 +11,15 @@ const NO_SECRET: &str = "Secret shop/openai is not there; create it";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        what_says_nothing_is_not_tracked,
-        what_is_under_way_and_what_failed_show_per_cluster after [what_says_nothing_is_not_tracked],
-        what_is_scaled_to_zero_is_available_and_shows after [what_says_nothing_is_not_tracked],
-        a_rollout_holds_at_a_cluster_that_fails after [what_is_under_way_and_what_failed_show_per_cluster],
-        our_own_kinds_are_waited_for after [what_says_nothing_is_not_tracked],
+        resource_without_a_status_is_reported_as_untrackable,
+        progressing_and_failed_resources_are_reported_per_cluster after [
+            resource_without_a_status_is_reported_as_untrackable,
+        ],
+        resource_scaled_to_zero_is_available_and_reported after [resource_without_a_status_is_reported_as_untrackable],
+        rollout_stops_at_a_failing_cluster after [progressing_and_failed_resources_are_reported_per_cluster],
+        windlass_kinds_are_unavailable_until_their_controller_reports after [
+            resource_without_a_status_is_reported_as_untrackable,
+        ],
     };
     vec![list.build()]
 }
@@ -127,7 +131,7 @@ fn failure(name: &str, reason: &str, message: &str) -> [String; 3] {
     [name, reason, message].map(str::to_owned)
 }
 
-fn what_says_nothing_is_not_tracked(fleet: &Fleet) {
+fn resource_without_a_status_is_reported_as_untrackable(fleet: &Fleet) {
     eventually("it is placed everywhere", || {
         condition(fleet, "shop", "Available", "status") == "True"
     });
@@ -139,7 +143,7 @@ fn what_says_nothing_is_not_tracked(fleet: &Fleet) {
     }
 }
 
-fn what_is_under_way_and_what_failed_show_per_cluster(fleet: &Fleet) {
+fn progressing_and_failed_resources_are_reported_per_cluster(fleet: &Fleet) {
     let waits = ("Ready", "False", "Building", "1 of 2 pages");
     says(fleet, "member-1", "sites/a", 1, &[waits]);
     says(
@@ -177,9 +181,9 @@ fn what_is_under_way_and_what_failed_show_per_cluster(fleet: &Fleet) {
                 && note.contains(NO_SECRET)
         })
     });
-    a_person_sees_what_is_waited_for(fleet);
+    status_command_shows_the_blocking_resource(fleet);
 
-    a_chatty_controller_is_followed_at_leisure(fleet);
+    frequent_status_changes_are_coalesced(fleet);
     for member in MEMBERS {
         says(fleet, member, "sites/a", 1, &[READY]);
     }
@@ -197,7 +201,7 @@ fn what_is_under_way_and_what_failed_show_per_cluster(fleet: &Fleet) {
 }
 
 /// The hub reports the latest message, but doesn't write a status for every change.
-fn a_chatty_controller_is_followed_at_leisure(fleet: &Fleet) {
+fn frequent_status_changes_are_coalesced(fleet: &Fleet) {
     let reports = || -> u64 {
         let lines = fleet.writes();
         let numbers = lines
@@ -227,7 +231,7 @@ fn status(fleet: &Fleet, cluster: &str, args: &[&str]) -> Result<String, String>
     fleet.windlass(&[&["status"], args, &kubeconfig].concat())
 }
 
-fn a_person_sees_what_is_waited_for(fleet: &Fleet) {
+fn status_command_shows_the_blocking_resource(fleet: &Fleet) {
     let shown = status(fleet, "hub", &["shop"]).unwrap();
     let row = shown.lines().find(|line| line.starts_with("member-2"));
     let row = row.unwrap_or_default();
@@ -296,7 +300,7 @@ fn a_person_sees_what_is_waited_for(fleet: &Fleet) {
     );
 }
 
-fn what_is_scaled_to_zero_is_available_and_shows(fleet: &Fleet) {
+fn resource_scaled_to_zero_is_available_and_reported(fleet: &Fleet) {
     says(
         fleet,
         "member-1",
@@ -324,7 +328,7 @@ fn size(fleet: &Fleet, member: &str) -> String {
     fleet.get(member, "sites a -n shop", "{.spec.size}")
 }
 
-fn a_rollout_holds_at_a_cluster_that_fails(fleet: &Fleet) {
+fn rollout_stops_at_a_failing_cluster(fleet: &Fleet) {
     fleet.apply("hub", &site("a", 2));
     let unseen = "its controller has seen generation 1, but the latest is 2";
     let moved = || {
@@ -373,7 +377,7 @@ fn a_rollout_holds_at_a_cluster_that_fails(fleet: &Fleet) {
     });
 }
 
-fn our_own_kinds_are_waited_for(fleet: &Fleet) {
+fn windlass_kinds_are_unavailable_until_their_controller_reports(fleet: &Fleet) {
     fleet.apply("hub", "{apiVersion: demo.windlass.dev/v1alpha1, kind: Probe, metadata: {name: p, namespace: shop}, spec: {}}");
     let silent = "its controller has not reported yet whether it is ready";
     let mut done = Vec::new();

@@ -12,11 +12,11 @@ const WAITS: &str = "will replace the Job once it has finished";
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         a_finished_job_is_replaced_for_each_new_template,
-        an_unfinished_job_is_replaced_after_its_end,
+        unfinished_job_is_replaced_only_after_it_finishes,
         a_job_with_the_same_template_does_not_run_again,
-        a_job_stays_if_its_successor_is_invalid,
-        an_override_replaces_a_job_that_is_selected_directly,
-        a_job_that_existed_before_is_not_replaced,
+        job_stays_if_its_replacement_is_invalid,
+        override_replaces_a_job_that_is_not_in_an_envelope,
+        adopted_job_is_not_replaced,
     };
     vec![list.build()]
 }
@@ -101,7 +101,7 @@ fn a_finished_job_is_replaced_for_each_new_template(fleet: &Fleet) {
     }
 }
 
-fn an_unfinished_job_is_replaced_after_its_end(fleet: &Fleet) {
+fn unfinished_job_is_replaced_only_after_it_finishes(fleet: &Fleet) {
     let app = App(fleet, "unfinished");
     let mut suspended = app.job("app:1");
     suspended["spec"]["suspend"] = json!(true);
@@ -132,7 +132,7 @@ fn a_job_with_the_same_template_does_not_run_again(fleet: &Fleet) {
     assert_eq!(app.uid(), first);
 }
 
-fn a_job_stays_if_its_successor_is_invalid(fleet: &Fleet) {
+fn job_stays_if_its_replacement_is_invalid(fleet: &Fleet) {
     let app = App(fleet, "invalid");
     app.send(&app.job("app:1"));
     let first = app.completed("app:1");
@@ -144,7 +144,7 @@ fn a_job_stays_if_its_successor_is_invalid(fleet: &Fleet) {
 }
 
 /// The template of such a Job has labels with its name.
-fn an_override_replaces_a_job_that_is_selected_directly(fleet: &Fleet) {
+fn override_replaces_a_job_that_is_not_in_an_envelope(fleet: &Fleet) {
     let app = App(fleet, "direct");
     app.place(&app.job("app:1"), &json!({}));
     app.completed("app:1");
@@ -157,7 +157,7 @@ fn an_override_replaces_a_job_that_is_selected_directly(fleet: &Fleet) {
     app.completed("app:2");
 }
 
-fn a_job_that_existed_before_is_not_replaced(fleet: &Fleet) {
+fn adopted_job_is_not_replaced(fleet: &Fleet) {
     let app = App(fleet, "adopted");
     let job = app.job("app:1");
     fleet.apply(MEMBER, &format!("{}\n---\n{job}", app.namespace()));

@@ -43,17 +43,17 @@ fn is_gone(fleet: &Fleet, name: &str) -> bool {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_flood_makes_few_snapshots_and_ends_everywhere,
-        history_is_bounded,
-        abandoned_objects_stay_and_are_nobodys,
-        a_cluster_that_is_not_selected_any_more_is_cleaned_up_all_the_same,
-        deleted_while_it_rolls,
-        deleted_and_made_anew_at_once,
-        deleted_without_the_kind_that_it_selects,
-        a_status_without_the_right_to_write_it,
-        a_status_comes_back_to_its_origin after [a_status_without_the_right_to_write_it],
-        deleted_while_a_member_is_down,
-        the_same_through_an_agent after [a_status_comes_back_to_its_origin],
+        flood_of_edits_creates_few_snapshots_and_converges,
+        revision_history_limit_bounds_the_snapshots,
+        abandoned_objects_stay_without_an_owner,
+        deselected_cluster_is_cleaned_up_despite_the_abandon_policy,
+        placement_can_be_deleted_during_a_stuck_rollout,
+        placement_can_be_recreated_right_after_its_deletion,
+        placement_can_be_deleted_after_a_selected_crd_is_gone,
+        missing_right_to_mirror_a_status_is_reported,
+        member_status_is_mirrored_to_the_hub_object after [missing_right_to_mirror_a_status_is_reported],
+        placement_deletion_waits_for_an_unreachable_member,
+        abandon_and_status_mirroring_work_with_an_agent after [member_status_is_mirrored_to_the_hub_object],
     };
     vec![list.build()]
 }
@@ -85,7 +85,7 @@ spec:
 ";
 
 /// Fifty edits a second of one object create at most 7 snapshots, plus one for every ten seconds.
-fn a_flood_makes_few_snapshots_and_ends_everywhere(fleet: &Fleet) {
+fn flood_of_edits_creates_few_snapshots_and_converges(fleet: &Fleet) {
     let seconds =
         std::env::var("WINDLASS_TEST_FLOOD").map_or(FLOOD_SECONDS, |s| s.parse().unwrap());
     place(fleet, "flood", "revisionHistoryLimit: 1000");
@@ -146,7 +146,7 @@ fn flood(fleet: &Fleet, namespace: &str, edits: u64) {
 }
 
 /// The limit applies to resource snapshots and to policy snapshots.
-fn history_is_bounded(fleet: &Fleet) {
+fn revision_history_limit_bounds_the_snapshots(fleet: &Fleet) {
     place(
         fleet,
         "history",
@@ -205,7 +205,7 @@ fn is_nobodys(fleet: &Fleet, member: &str, namespace: &str) -> bool {
             .contains(&format!("{namespace}-work"))
 }
 
-fn abandoned_objects_stay_and_are_nobodys(fleet: &Fleet) {
+fn abandoned_objects_stay_without_an_owner(fleet: &Fleet) {
     place(fleet, "kept", ABANDON);
     fleet.kubectl("hub", "delete crp kept --timeout=60s");
     assert!(is_gone(fleet, "kept"));
@@ -226,7 +226,7 @@ fn abandoned_objects_stay_and_are_nobodys(fleet: &Fleet) {
     );
 }
 
-fn a_cluster_that_is_not_selected_any_more_is_cleaned_up_all_the_same(fleet: &Fleet) {
+fn deselected_cluster_is_cleaned_up_despite_the_abandon_policy(fleet: &Fleet) {
     let fixed = |clusters: &str| {
         format!("policy: {{placementType: PickFixed, clusterNames: [{clusters}]}}\n  {ABANDON}")
     };
@@ -242,7 +242,7 @@ fn a_cluster_that_is_not_selected_any_more_is_cleaned_up_all_the_same(fleet: &Fl
 }
 
 /// One cluster has the new version, and is not ready; the other one waits for its turn.
-fn deleted_while_it_rolls(fleet: &Fleet) {
+fn placement_can_be_deleted_during_a_stuck_rollout(fleet: &Fleet) {
     let deployment = |cpu: &str| {
         format!(
             "{}---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: d, namespace: rolls}}, spec: {{replicas: 1,
@@ -268,7 +268,7 @@ fn deleted_while_it_rolls(fleet: &Fleet) {
     }
 }
 
-fn deleted_and_made_anew_at_once(fleet: &Fleet) {
+fn placement_can_be_recreated_right_after_its_deletion(fleet: &Fleet) {
     place(fleet, "again", "");
     let uid = fleet.get("hub", "crp again", "{.metadata.uid}");
     fleet.kubectl("hub", "delete crp again --wait=false");
@@ -296,7 +296,7 @@ fn deleted_and_made_anew_at_once(fleet: &Fleet) {
 }
 
 /// The CRD is deleted on the hub and on one member. The other member never had it.
-fn deleted_without_the_kind_that_it_selects(fleet: &Fleet) {
+fn placement_can_be_deleted_after_a_selected_crd_is_gone(fleet: &Fleet) {
     let gauge = THINGS.replace("things", "gauges").replace("Thing", "Gauge");
     for plane in ["hub", "member-1"] {
         fleet.apply(plane, &gauge);
@@ -329,7 +329,7 @@ const MIRROR: &str = "policy: {placementType: PickFixed, clusterNames: [member-1
   strategy: {reportBackStrategy: {type: Mirror, destination: OriginalResource}}";
 const THING: &str = "{apiVersion: example.com/v1, kind: Thing, metadata: {name: t, namespace: mirror}, spec: {size: 3}}";
 
-fn a_status_without_the_right_to_write_it(fleet: &Fleet) {
+fn missing_right_to_mirror_a_status_is_reported(fleet: &Fleet) {
     fleet.apply("hub", &format!("{}---\n{THING}\n", content("mirror", "1")));
     fleet.apply("hub", &placement("mirror", MIRROR));
     eventually("it is placed", || {
@@ -351,7 +351,7 @@ fn set_status(fleet: &Fleet, phase: &str) {
     );
 }
 
-fn a_status_comes_back_to_its_origin(fleet: &Fleet) {
+fn member_status_is_mirrored_to_the_hub_object(fleet: &Fleet) {
     let rights = root().join("deploy/report-back/rights.yaml");
     fleet.kubectl("hub", &format!("apply -f {}", rights.display()));
     let phase = || fleet.get("hub", "thing t -n mirror", "{.status.phase}");
@@ -388,7 +388,7 @@ fn a_status_comes_back_to_its_origin(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp mirror --timeout=60s");
 }
 
-fn deleted_while_a_member_is_down(fleet: &Fleet) {
+fn placement_deletion_waits_for_an_unreachable_member(fleet: &Fleet) {
     place(fleet, "down", "");
     fleet.control("stop", "member-2");
     eventually("the cluster is known to be down", || {
@@ -426,7 +426,7 @@ spec: {identity: {kind: User, name: agent-1}, heartbeatPeriodSeconds: 600}
 ";
 
 /// A cluster with an agent behaves like one in push mode.
-fn the_same_through_an_agent(fleet: &Fleet) {
+fn abandon_and_status_mirroring_work_with_an_agent(fleet: &Fleet) {
     let agents = Agents::start(fleet);
     fleet.apply("hub", AGENT);
     eventually("it has joined", || {

@@ -53,40 +53,40 @@ fn on_member(line: &str) -> bool {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        every_kind_settles,
-        a_crd_and_its_resources_go_together,
-        a_crd_gets_another_version,
-        repeated_keys_are_merged,
-        a_restart_writes_nothing after [
-            every_kind_settles,
-            a_crd_and_its_resources_go_together,
-            repeated_keys_are_merged,
+        common_builtin_kinds_are_applied,
+        crd_and_its_resources_are_placed_together,
+        field_from_a_new_crd_version_reaches_the_member,
+        list_with_duplicate_keys_is_applied_and_updated,
+        hub_restart_writes_nothing_to_the_member after [
+            common_builtin_kinds_are_applied,
+            crd_and_its_resources_are_placed_together,
+            list_with_duplicate_keys_is_applied_and_updated,
         ],
-        takeover::takeover_is_refused_and_allowed,
-        takeover::what_was_taken_over_follows_its_manifest,
-        takeover::fields_of_the_peers_agent_are_ours,
-        recreated::a_new_object_of_the_same_name_is_a_new_one_on_clusters,
-        recreated::a_protected_placement_replaces_nothing,
-        recreated::statuses_on_the_hub_speak_of_its_generations,
-        left::autoscalers_keep_their_replicas,
-        left::named_fields_are_the_clusters after [autoscalers_keep_their_replicas],
-        unwanted::what_others_own_stays_and_is_told,
-        marks_are_put_back after [fields_of_the_peers_agent_are_ours],
-        a_quarrel_is_slow after [fields_of_the_peers_agent_are_ours],
-        conflicts_are_told,
-        the_applied_work_comes_back after [conflicts_are_told],
+        takeover::when_to_take_over_controls_adoption,
+        takeover::adopted_object_loses_fields_removed_from_its_manifest,
+        takeover::stale_fields_of_the_kubefleet_agent_are_removed,
+        recreated::recreated_object_is_replaced_if_immutable_fields_differ,
+        recreated::protected_placement_does_not_replace_objects,
+        recreated::mirrored_status_uses_the_generation_of_the_hub_object,
+        left::replica_counts_set_by_autoscalers_are_kept,
+        left::ignored_fields_keep_the_value_set_on_the_member after [replica_counts_set_by_autoscalers_are_kept],
+        unwanted::object_with_another_owner_is_kept_and_reported,
+        removed_label_and_owner_reference_are_restored after [stale_fields_of_the_kubefleet_agent_are_removed],
+        reverts_of_repeated_edits_are_rate_limited after [stale_fields_of_the_kubefleet_agent_are_removed],
+        apply_conflicts_are_reported_until_forced,
+        deleted_applied_work_is_recreated after [apply_conflicts_are_reported_until_forced],
         deleted_placements_leave_no_applied_work after [
-            every_kind_settles,
-            a_crd_and_its_resources_go_together,
-            repeated_keys_are_merged,
-            fields_of_the_peers_agent_are_ours,
-            named_fields_are_the_clusters,
-            the_applied_work_comes_back,
+            common_builtin_kinds_are_applied,
+            crd_and_its_resources_are_placed_together,
+            list_with_duplicate_keys_is_applied_and_updated,
+            stale_fields_of_the_kubefleet_agent_are_removed,
+            ignored_fields_keep_the_value_set_on_the_member,
+            deleted_applied_work_is_recreated,
         ],
-        one_of_two_equal_placements_has_it,
-        what_lost_its_owner_goes_too,
-        the_applied_work_of_another_name_is_not_shared,
-        unwanted::a_cluster_that_joins_again_has_what_was_placed,
+        only_the_second_of_two_equal_placements_reports_a_conflict,
+        object_without_its_owner_reference_is_still_deleted,
+        applied_work_of_another_member_name_is_left_alone,
+        unwanted::created_and_adopted_objects_stay_distinct_after_a_rejoin,
     };
     vec![list.build()]
 }
@@ -100,7 +100,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn every_kind_settles(fleet: &Fleet) {
+fn common_builtin_kinds_are_applied(fleet: &Fleet) {
     fleet.apply("hub", &namespace("kinds"));
     fleet.apply("hub", KINDS);
     fleet.apply("hub", &placement("kinds", ""));
@@ -109,7 +109,7 @@ fn every_kind_settles(fleet: &Fleet) {
     });
 }
 
-fn a_crd_and_its_resources_go_together(fleet: &Fleet) {
+fn crd_and_its_resources_are_placed_together(fleet: &Fleet) {
     fleet.apply("hub", &namespace("custom"));
     fleet.apply("hub", "{apiVersion: example.com/v1, kind: Thing, metadata: {name: t, namespace: custom}, spec: {size: 3, cpu: 1000m}}");
     let both = placement("custom", "").replace(
@@ -124,7 +124,7 @@ fn a_crd_and_its_resources_go_together(fleet: &Fleet) {
 }
 
 /// The resource uses a field that only the new version has, as after the upgrade of an operator.
-fn a_crd_gets_another_version(fleet: &Fleet) {
+fn field_from_a_new_crd_version_reaches_the_member(fleet: &Fleet) {
     let crd = |versions: &str| {
         format!(
             "{{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {{name: gadgets.example.com}},
@@ -172,7 +172,7 @@ fn a_crd_gets_another_version(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp newer --timeout=60s");
 }
 
-fn repeated_keys_are_merged(fleet: &Fleet) {
+fn list_with_duplicate_keys_is_applied_and_updated(fleet: &Fleet) {
     fleet.apply("hub", &namespace("dup"));
     let deployment = |value: &str| {
         format!("{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: d, namespace: dup}}, spec: {{replicas: 1,
@@ -199,7 +199,7 @@ fn repeated_keys_are_merged(fleet: &Fleet) {
     eventually("the placement says so", || is_available(fleet, "dup"));
 }
 
-fn a_restart_writes_nothing(fleet: &mut Fleet) {
+fn hub_restart_writes_nothing_to_the_member(fleet: &mut Fleet) {
     eventually("everything is applied", || {
         ["kinds", "custom", "dup"]
             .iter()
@@ -221,7 +221,7 @@ fn a_restart_writes_nothing(fleet: &mut Fleet) {
     );
 }
 
-fn marks_are_put_back(fleet: &Fleet) {
+fn removed_label_and_owner_reference_are_restored(fleet: &Fleet) {
     let owner = || {
         fleet.get(
             MEMBER,
@@ -244,7 +244,7 @@ fn marks_are_put_back(fleet: &Fleet) {
 }
 
 /// Another client keeps overwriting our field. The hub doesn't respond to every write.
-fn a_quarrel_is_slow(fleet: &Fleet) {
+fn reverts_of_repeated_edits_are_rate_limited(fleet: &Fleet) {
     let applies = || -> u64 {
         let lines = fleet.writes();
         lines
@@ -267,7 +267,7 @@ fn a_quarrel_is_slow(fleet: &Fleet) {
     assert!(answers < 30, "40 edits were answered {answers} times");
 }
 
-fn conflicts_are_told(fleet: &Fleet) {
+fn apply_conflicts_are_reported_until_forced(fleet: &Fleet) {
     fleet.apply("hub", &namespace("ssa"));
     fleet.apply("hub", &config("ssa", "c", "{a: '1'}"));
     fleet.apply("hub", &placement("ssa", "type: ServerSideApply"));
@@ -298,7 +298,7 @@ fn conflicts_are_told(fleet: &Fleet) {
 }
 
 /// Somebody deletes it on the member by hand, or tries to.
-fn the_applied_work_comes_back(fleet: &Fleet) {
+fn deleted_applied_work_is_recreated(fleet: &Fleet) {
     let uid = || fleet.get(MEMBER, "appliedwork ssa-work", "{.metadata.uid}");
     let object = || fleet.get(MEMBER, "cm c -n ssa", "{.metadata.uid}");
     let (before, config) = (uid(), object());
@@ -338,7 +338,7 @@ fn deleted_placements_leave_no_applied_work(fleet: &Fleet) {
 }
 
 /// Two placements have the same content. Only the second one reports the conflict.
-fn one_of_two_equal_placements_has_it(fleet: &Fleet) {
+fn only_the_second_of_two_equal_placements_reports_a_conflict(fleet: &Fleet) {
     fleet.apply("hub", &namespace("twin"));
     fleet.apply("hub", &config("twin", "c", "{a: '0'}"));
     fleet.apply("hub", &placement("twin", ""));
@@ -374,7 +374,7 @@ fn one_of_two_equal_placements_has_it(fleet: &Fleet) {
     });
 }
 
-fn what_lost_its_owner_goes_too(fleet: &mut Fleet) {
+fn object_without_its_owner_reference_is_still_deleted(fleet: &mut Fleet) {
     fleet.apply("hub", &namespace("bare"));
     fleet.apply("hub", &config("bare", "c", "{a: '1'}"));
     fleet.apply("hub", &config("bare", "kept", "{a: '1'}"));
@@ -410,7 +410,7 @@ fn what_lost_its_owner_goes_too(fleet: &mut Fleet) {
 }
 
 /// The cluster has joined under two names. Neither name may use the other's AppliedWork.
-fn the_applied_work_of_another_name_is_not_shared(fleet: &Fleet) {
+fn applied_work_of_another_member_name_is_left_alone(fleet: &Fleet) {
     fleet.apply(
         MEMBER,
         "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: AppliedWork, metadata: {name: two-work}, spec: {workName: two-work, workNamespace: fleet-member-west}}",

@@ -7,8 +7,8 @@ use crate::fleets;
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_job_with_a_new_image_says_what_to_do,
-        messages_of_an_earlier_release_roll_nothing_out,
+        immutable_job_error_keeps_its_advice_when_truncated,
+        outdated_status_messages_are_updated_without_a_rollout,
     };
     vec![list.build()]
 }
@@ -49,7 +49,7 @@ spec:
     )
 }
 
-fn a_job_with_a_new_image_says_what_to_do(fleet: &Fleet) {
+fn immutable_job_error_keeps_its_advice_when_truncated(fleet: &Fleet) {
     let expected = "spec.template: Invalid value: …: field is immutable; give the Job a new name, or delete it on the \
                     cluster, and the hub will recreate it";
     let image = || {
@@ -73,7 +73,7 @@ fn a_job_with_a_new_image_says_what_to_do(fleet: &Fleet) {
     eventually("the advice works", || image() == "example/app:2");
 }
 
-fn messages_of_an_earlier_release_roll_nothing_out(fleet: &mut Fleet) {
+fn outdated_status_messages_are_updated_without_a_rollout(fleet: &mut Fleet) {
     fleet.apply("hub", &job("upgrade", 1));
     drop(run(fleet, "windlass wait upgrade --timeout 1m"));
     drop(fleet.settled(|line| !line.contains("memberclusters/status")));

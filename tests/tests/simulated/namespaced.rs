@@ -82,17 +82,23 @@ fn everywhere(fleet: &Fleet, what: &str, path: &str, expected: &str) -> bool {
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         a_copy_of_the_status_can_be_read_in_the_namespace,
-        a_copy_that_is_refused_holds_nothing_up after [a_copy_of_the_status_can_be_read_in_the_namespace],
-        what_is_selected_is_placed,
-        changes_roll_and_what_is_gone_is_pruned after [what_is_selected_is_placed],
-        what_is_refused after [what_is_selected_is_placed],
-        what_goes_around_selection_is_refused after [what_is_selected_is_placed],
-        two_placements_with_one_name_do_not_meet after [what_is_selected_is_placed],
-        a_restart_writes_nothing after [two_placements_with_one_name_do_not_meet],
-        an_administrator_may_allow_rights,
-        a_namespace_goes_with_its_placements after [
-            two_placements_with_one_name_do_not_meet,
-            an_administrator_may_allow_rights,
+        rejected_status_copy_does_not_block_the_placement after [a_copy_of_the_status_can_be_read_in_the_namespace],
+        resource_placement_places_objects_of_its_namespace,
+        changes_roll_out_and_deleted_objects_are_pruned after [resource_placement_places_objects_of_its_namespace],
+        cluster_scoped_kinds_rbac_and_reserved_namespaces_are_rejected after [
+            resource_placement_places_objects_of_its_namespace,
+        ],
+        envelopes_and_overrides_cannot_bypass_the_restrictions after [
+            resource_placement_places_objects_of_its_namespace,
+        ],
+        placements_with_colliding_names_get_separate_applied_works after [
+            resource_placement_places_objects_of_its_namespace,
+        ],
+        hub_restart_writes_nothing after [placements_with_colliding_names_get_separate_applied_works],
+        hub_flag_allows_rbac_in_namespaced_placements,
+        deleting_a_namespace_removes_its_placements_and_their_objects after [
+            placements_with_colliding_names_get_separate_applied_works,
+            hub_flag_allows_rbac_in_namespaced_placements,
         ],
     };
     vec![list.build()]
@@ -128,7 +134,7 @@ metadata: {name: no-copies}
 spec: {policyName: no-copies, validationActions: [Deny]}
 ";
 
-fn a_copy_that_is_refused_holds_nothing_up(fleet: &Fleet) {
+fn rejected_status_copy_does_not_block_the_placement(fleet: &Fleet) {
     let said = |type_: &str, field: &str| {
         let path = format!(
             "{{.status.conditions[?(@.type==\"ClusterResourcePlacement{type_}\")].{field}}}"
@@ -215,7 +221,7 @@ fn a_copy_of_the_status_can_be_read_in_the_namespace(fleet: &Fleet) {
     });
 }
 
-fn what_is_selected_is_placed(fleet: &Fleet) {
+fn resource_placement_places_objects_of_its_namespace(fleet: &Fleet) {
     fleet.apply("hub", &placement("web", "x", CONFIG));
     eventually("the namespace's objects are available everywhere", || {
         is_at(fleet, "web/x", "0")
@@ -298,7 +304,7 @@ fn what_is_selected_is_placed(fleet: &Fleet) {
     assert!(metrics.contains(series), "{metrics}");
 }
 
-fn changes_roll_and_what_is_gone_is_pruned(fleet: &Fleet) {
+fn changes_roll_out_and_deleted_objects_are_pruned(fleet: &Fleet) {
     fleet.kubectl(
         "hub",
         "patch cm settings -n web --type=merge -p {\"data\":{\"a\":\"2\"}}",
@@ -319,7 +325,7 @@ fn changes_roll_and_what_is_gone_is_pruned(fleet: &Fleet) {
     });
 }
 
-fn what_is_refused(fleet: &Fleet) {
+fn cluster_scoped_kinds_rbac_and_reserved_namespaces_are_rejected(fleet: &Fleet) {
     let rows = [
         (
             "cluster-scoped",
@@ -413,7 +419,7 @@ spec:
 ";
 
 /// Envelopes and overrides must not bypass the restrictions on selectors.
-fn what_goes_around_selection_is_refused(fleet: &Fleet) {
+fn envelopes_and_overrides_cannot_bypass_the_restrictions(fleet: &Fleet) {
     let version =
         |member: &str| fleet.get(member, "cm settings -n web", "{.metadata.resourceVersion}");
     let before = MEMBERS.map(version);
@@ -479,7 +485,7 @@ fn what_goes_around_selection_is_refused(fleet: &Fleet) {
 }
 
 /// The AppliedWorks of ClusterResourcePlacement `web.x` and ResourcePlacement `web/x` would have the same name.
-fn two_placements_with_one_name_do_not_meet(fleet: &Fleet) {
+fn placements_with_colliding_names_get_separate_applied_works(fleet: &Fleet) {
     let rival = "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ClusterResourcePlacement\n\
                  metadata: {name: web.x}\nspec:\n  resourceSelectors: \
                  [{group: rbac.authorization.k8s.io, version: v1, kind: ClusterRole, name: shared}]\n";
@@ -529,7 +535,7 @@ fn two_placements_with_one_name_do_not_meet(fleet: &Fleet) {
     assert!(shared("shared") && settings("settings"));
 }
 
-fn a_restart_writes_nothing(fleet: &mut Fleet) {
+fn hub_restart_writes_nothing(fleet: &mut Fleet) {
     drop(fleet.settled(|_| true));
     let before = fleet.served_writes("member-1");
     fleet.kill_hub();
@@ -543,7 +549,7 @@ fn a_restart_writes_nothing(fleet: &mut Fleet) {
     assert_eq!(fleet.served_writes("member-1"), before);
 }
 
-fn an_administrator_may_allow_rights(fleet: &mut Fleet) {
+fn hub_flag_allows_rbac_in_namespaced_placements(fleet: &mut Fleet) {
     fleet.kill_hub();
     fleet.start_hub_with(&["--allowed-in-namespaced-placements", "rbac"]);
     let roles = "{group: rbac.authorization.k8s.io, version: v1, kind: Role}";
@@ -555,7 +561,7 @@ fn an_administrator_may_allow_rights(fleet: &mut Fleet) {
 }
 
 /// Deleting the namespace deletes its placements, and the objects that they placed.
-fn a_namespace_goes_with_its_placements(fleet: &Fleet) {
+fn deleting_a_namespace_removes_its_placements_and_their_objects(fleet: &Fleet) {
     fleet.kubectl("hub", "delete ns web --timeout=120s");
     assert!(everywhere(
         fleet,

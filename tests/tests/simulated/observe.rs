@@ -91,20 +91,20 @@ fn status(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_failure_is_seen_and_vanishes,
-        quiet_makes_no_news after [a_failure_is_seen_and_vanishes],
-        a_report_has_nothing_selected_again after [a_failure_is_seen_and_vanishes],
-        a_change_is_followed_to_its_end after [a_failure_is_seen_and_vanishes],
-        a_lost_cluster_is_news,
-        a_run_that_waits_is_seen,
-        a_repository_of_addons_is_seen,
-        series_go_with_their_objects after [a_failure_is_seen_and_vanishes],
-        the_page_lists_what_is_served after [
-            a_change_is_followed_to_its_end,
-            a_lost_cluster_is_news,
-            a_run_that_waits_is_seen,
-            a_repository_of_addons_is_seen,
-            series_go_with_their_objects,
+        apply_failure_appears_in_metrics_until_it_is_fixed,
+        idle_hub_emits_no_events after [apply_failure_appears_in_metrics_until_it_is_fixed],
+        binding_status_change_does_not_repeat_the_selection after [apply_failure_appears_in_metrics_until_it_is_fixed],
+        status_watch_follows_a_rollout_to_completion after [apply_failure_appears_in_metrics_until_it_is_fixed],
+        cluster_outage_appears_in_metrics_and_events,
+        waiting_update_run_appears_in_metrics_and_events,
+        addon_repository_state_appears_in_metrics_and_events,
+        metric_series_are_removed_with_their_objects after [apply_failure_appears_in_metrics_until_it_is_fixed],
+        documented_metrics_match_the_served_metrics after [
+            status_watch_follows_a_rollout_to_completion,
+            cluster_outage_appears_in_metrics_and_events,
+            waiting_update_run_appears_in_metrics_and_events,
+            addon_repository_state_appears_in_metrics_and_events,
+            metric_series_are_removed_with_their_objects,
         ],
     };
     vec![list.build()]
@@ -117,7 +117,7 @@ fn set_up() -> Metrics {
     }
 }
 
-fn a_failure_is_seen_and_vanishes(metrics: &Metrics) {
+fn apply_failure_appears_in_metrics_until_it_is_fixed(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}";
     fleet.apply("hub", namespace);
@@ -200,7 +200,7 @@ fn a_failure_is_seen_and_vanishes(metrics: &Metrics) {
     }
 }
 
-fn quiet_makes_no_news(metrics: &Metrics) {
+fn idle_hub_emits_no_events(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let count = |fleet: &Fleet| {
         let path = "{range.items[*]}{.metadata.resourceVersion}{\"\\n\"}{end}";
@@ -222,7 +222,7 @@ fn quiet_makes_no_news(metrics: &Metrics) {
 
 /// A binding's status triggers a reconcile of the placement, but no new selection. The test retries, because for 30 s
 /// after its start the hub reselects anyway, in case more kinds appear.
-fn a_report_has_nothing_selected_again(metrics: &Metrics) {
+fn binding_status_change_does_not_repeat_the_selection(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let names = fleet.get("hub", "crb", "{.items[*].metadata.name}");
     let name = names.split(' ').next().unwrap();
@@ -246,7 +246,7 @@ fn a_report_has_nothing_selected_again(metrics: &Metrics) {
     });
 }
 
-fn a_change_is_followed_to_its_end(metrics: &Metrics) {
+fn status_watch_follows_a_rollout_to_completion(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let followed = std::thread::scope(|scope| {
         // Asking for a third cluster, which doesn't exist, keeps the rollout incomplete while the command watches.
@@ -305,7 +305,7 @@ fn a_change_is_followed_to_its_end(metrics: &Metrics) {
     });
 }
 
-fn a_lost_cluster_is_news(metrics: &Metrics) {
+fn cluster_outage_appears_in_metrics_and_events(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     fleet.control("stop", "member-2");
     eventually("the cluster is unhealthy", || {
@@ -319,7 +319,7 @@ fn a_lost_cluster_is_news(metrics: &Metrics) {
     });
 }
 
-fn series_go_with_their_objects(metrics: &Metrics) {
+fn metric_series_are_removed_with_their_objects(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     fleet.kubectl("hub", "delete crp shop --timeout=60s");
     eventually("no series tells of the placement", || {
@@ -351,7 +351,7 @@ fn series_go_with_their_objects(metrics: &Metrics) {
 }
 
 /// The series disappear when the run is deleted.
-fn a_run_that_waits_is_seen(metrics: &Metrics) {
+fn waiting_update_run_appears_in_metrics_and_events(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     fleet.apply(
         "hub",
@@ -402,7 +402,7 @@ spec: {placementName: staged, stagedRolloutStrategyName: asks, state: Run}
 }
 
 /// The Addon can't be rendered. The series of both objects disappear when the objects are deleted.
-fn a_repository_of_addons_is_seen(metrics: &Metrics) {
+fn addon_repository_state_appears_in_metrics_and_events(metrics: &Metrics) {
     let fleet = &metrics.fleet;
     let web = Web::start();
     let index = "{apiVersion: v1, entries: {web: [{name: web, version: 1.0.0, urls: [web.tgz]}]}}";
@@ -449,7 +449,7 @@ spec: {{chart: {{repository: charts, name: web}}, values: {{}}, namespace: pages
     });
 }
 
-fn the_page_lists_what_is_served(metrics: &Metrics) {
+fn documented_metrics_match_the_served_metrics(metrics: &Metrics) {
     let page = std::fs::read_to_string(root().join("docs/metrics.md")).unwrap();
     // The rest of the page lists the operator's metrics, which its own suite tests.
     let (of_hub, _) = page.split_once("\n## The operator\n").unwrap();

@@ -6,8 +6,8 @@ use crate::fleets;
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        what_is_not_an_override_is_refused,
-        a_snapshot_stays_as_it_is,
+        invalid_overrides_are_rejected,
+        override_snapshot_spec_is_immutable,
     };
     vec![list.build()]
 }
@@ -32,7 +32,7 @@ spec:
     fleet
 }
 
-fn what_is_not_an_override_is_refused(fleet: &Fleet) {
+fn invalid_overrides_are_rejected(fleet: &Fleet) {
     let good = "{clusterSelector: {clusterSelectorTerms: []}, overrideType: Delete}";
     let every = "clusterSelector: {clusterSelectorTerms: []}";
     let patch_of =
@@ -165,7 +165,7 @@ spec: {{clusterResourceSelectors: [{selector}], policy: {{overrideRules: [{rule}
     assert!(said.contains("placement is immutable"), "{said}");
 }
 
-fn a_snapshot_stays_as_it_is(fleet: &Fleet) {
+fn override_snapshot_spec_is_immutable(fleet: &Fleet) {
     let rules = "policy: {overrideRules: [{clusterSelector: {clusterSelectorTerms: []}, \
                  jsonPatchOverrides: [{op: add, path: /data/a, value: one}]}]}";
     let selector = "group: '', version: v1, name: app";

@@ -88,19 +88,23 @@ fn is_available(fleet: &Fleet, placement: &str) -> bool {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        labels_and_variables,
-        a_label_of_a_cluster_changes after [labels_and_variables],
-        left_out_and_back after [labels_and_variables],
-        a_bad_patch_stops_its_cluster_only,
-        unstored::what_can_not_be_stored_stops_what_it_would_change,
-        an_override_that_goes_ends_clean after [left_out_and_back],
-        envelopes::envelopes_travel_and_take_no_effect_on_the_hub,
-        envelopes::bad_envelopes_are_reported after [envelopes_travel_and_take_no_effect_on_the_hub],
-        namespaced_placements_keep_to_their_rights,
-        at_rest_nothing_is_written after [
-            a_bad_patch_stops_its_cluster_only,
-            envelopes_travel_and_take_no_effect_on_the_hub,
-            namespaced_placements_keep_to_their_rights,
+        overrides_select_clusters_by_label_and_expand_variables,
+        overrides_follow_changes_of_cluster_labels after [overrides_select_clusters_by_label_and_expand_variables],
+        delete_override_removes_the_object_until_it_is_reverted after [
+            overrides_select_clusters_by_label_and_expand_variables,
+        ],
+        invalid_patch_blocks_only_the_affected_cluster,
+        unstored::rejected_override_snapshot_blocks_only_the_affected_clusters,
+        deleted_override_is_reverted_and_unused_snapshots_are_removed after [
+            delete_override_removes_the_object_until_it_is_reverted,
+        ],
+        envelopes::enveloped_objects_apply_on_members_but_not_on_the_hub,
+        envelopes::bad_envelopes_are_reported after [enveloped_objects_apply_on_members_but_not_on_the_hub],
+        namespaced_placement_uses_its_own_overrides_and_rejects_rbac,
+        restart_and_override_change_write_nothing_to_unaffected_clusters after [
+            invalid_patch_blocks_only_the_affected_cluster,
+            enveloped_objects_apply_on_members_but_not_on_the_hub,
+            namespaced_placement_uses_its_own_overrides_and_rejects_rbac,
         ],
     };
     vec![list.build()]
@@ -119,7 +123,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-fn labels_and_variables(fleet: &Fleet) {
+fn overrides_select_clusters_by_label_and_expand_variables(fleet: &Fleet) {
     fleet.apply(
         "hub",
         &(namespace("app") + &config("app", "{a: base, at: none}")),
@@ -192,7 +196,7 @@ spec:
     }
 }
 
-fn a_label_of_a_cluster_changes(fleet: &Fleet) {
+fn overrides_follow_changes_of_cluster_labels(fleet: &Fleet) {
     fleet.kubectl("hub", "label membercluster member-2 tier=moved --overwrite");
     eventually("a variable follows the label", || {
         data(fleet, "member-2", "app", "at").starts_with("moved ")
@@ -208,7 +212,7 @@ fn a_label_of_a_cluster_changes(fleet: &Fleet) {
     });
 }
 
-fn left_out_and_back(fleet: &Fleet) {
+fn delete_override_removes_the_object_until_it_is_reverted(fleet: &Fleet) {
     fleet.apply(
         "hub",
         &on_config("app", "per-env", &[("prod", "overrideType: Delete")]),
@@ -243,7 +247,7 @@ fn left_out_and_back(fleet: &Fleet) {
     });
 }
 
-fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
+fn invalid_patch_blocks_only_the_affected_cluster(fleet: &mut Fleet) {
     fleet.apply(
         "hub",
         &(namespace("three") + &config("three", "{a: v1, b: x}") + &placement("three", "")),
@@ -306,7 +310,7 @@ fn a_bad_patch_stops_its_cluster_only(fleet: &mut Fleet) {
     });
 }
 
-fn an_override_that_goes_ends_clean(fleet: &Fleet) {
+fn deleted_override_is_reverted_and_unused_snapshots_are_removed(fleet: &Fleet) {
     // With the strategy External, the binding keeps its override snapshot. The override can still be deleted.
     fleet.apply("hub", &(namespace("ext") + &config("ext", "{a: base}")));
     let external = placement("ext", "");
@@ -392,7 +396,7 @@ fn an_override_that_goes_ends_clean(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp ext --timeout=60s");
 }
 
-fn namespaced_placements_keep_to_their_rights(fleet: &Fleet) {
+fn namespaced_placement_uses_its_own_overrides_and_rejects_rbac(fleet: &Fleet) {
     for member in MEMBERS {
         fleet.apply(member, &namespace("team"));
     }
@@ -464,7 +468,7 @@ data:
     });
 }
 
-fn at_rest_nothing_is_written(fleet: &mut Fleet) {
+fn restart_and_override_change_write_nothing_to_unaffected_clusters(fleet: &mut Fleet) {
     // Heartbeats continue.
     let counts = |line: &str| !line.contains("memberclusters");
     drop(fleet.settled(counts));

@@ -153,23 +153,23 @@ impl DerefMut for Fixture {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_namespace_deleted_by_mistake_stays_on_the_clusters,
-        a_protected_placement_waits,
-        a_placement_without_its_finalizer_leaves_all,
+        protected_namespace_stays_on_members_after_deletion_on_the_hub,
+        deleting_a_protected_placement_waits_until_protection_ends,
+        placement_deleted_without_its_finalizer_leaves_objects_running,
         a_protected_placement_outlives_its_namespace,
-        the_agent_removes_only_what_was_given_up after [
-            a_namespace_deleted_by_mistake_stays_on_the_clusters,
-            a_protected_placement_waits,
-            a_placement_without_its_finalizer_leaves_all,
+        agent_removes_only_the_work_of_the_unprotected_placement after [
+            protected_namespace_stays_on_members_after_deletion_on_the_hub,
+            deleting_a_protected_placement_waits_until_protection_ends,
+            placement_deleted_without_its_finalizer_leaves_objects_running,
         ],
-        a_placement_made_anew_replaces_nothing_by_itself,
-        a_deleted_kind_takes_nothing_along,
-        a_deleted_kind_of_clusters_takes_nothing_along,
-        the_agent_removes_nothing_when_placements_or_kinds_are_lost after [
-            a_protected_placement_waits,
-            a_placement_made_anew_replaces_nothing_by_itself,
-            a_deleted_kind_takes_nothing_along,
-            a_deleted_kind_of_clusters_takes_nothing_along,
+        recreated_placement_changes_nothing_until_recover_accepts_it,
+        deleting_the_placement_crd_leaves_objects_running,
+        deleting_the_member_cluster_crd_leaves_objects_running,
+        agent_removes_nothing_when_placements_or_crds_are_lost after [
+            deleting_a_protected_placement_waits_until_protection_ends,
+            recreated_placement_changes_nothing_until_recover_accepts_it,
+            deleting_the_placement_crd_leaves_objects_running,
+            deleting_the_member_cluster_crd_leaves_objects_running,
         ],
     };
     vec![list.build(), held::tests(), running::tests()]
@@ -189,19 +189,19 @@ fn set_up() -> Fixture {
     Fixture { agents, fleet }
 }
 
-fn the_agent_removes_only_what_was_given_up(Fixture { agents, .. }: &Fixture) {
+fn agent_removes_only_the_work_of_the_unprotected_placement(Fixture { agents, .. }: &Fixture) {
     assert_eq!(
         agents.removed().into_iter().collect::<Vec<_>>(),
         ["fleet-member-agent-1/held-work"]
     );
 }
 
-fn the_agent_removes_nothing_when_placements_or_kinds_are_lost(Fixture { agents, .. }: &Fixture) {
+fn agent_removes_nothing_when_placements_or_crds_are_lost(Fixture { agents, .. }: &Fixture) {
     // Only the Work of the protected placement was removed, after its protection ended.
     assert_eq!(agents.removed().len(), 1);
 }
 
-fn a_namespace_deleted_by_mistake_stays_on_the_clusters(fleet: &mut Fleet) {
+fn protected_namespace_stays_on_members_after_deletion_on_the_hub(fleet: &mut Fleet) {
     let name = "kept";
     protect(fleet, name, true);
     let before = placed(fleet, name);
@@ -254,7 +254,7 @@ fn a_namespace_deleted_by_mistake_stays_on_the_clusters(fleet: &mut Fleet) {
     assert_eq!(value(fleet, name), "2");
 }
 
-fn a_protected_placement_waits(fleet: &Fleet) {
+fn deleting_a_protected_placement_waits_until_protection_ends(fleet: &Fleet) {
     let name = "held";
     protect(fleet, name, true);
     let before = placed(fleet, name);
@@ -322,7 +322,7 @@ fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
 }
 
 /// The same state as after a restore that has created the bindings first.
-fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
+fn placement_deleted_without_its_finalizer_leaves_objects_running(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);
     let bindings = owned(fleet, "crb", name, ".metadata.uid");
@@ -360,7 +360,7 @@ fn a_placement_without_its_finalizer_leaves_all(fleet: &mut Fleet) {
 
 /// The same state as after a restore of a placement with another version of its objects. In both delivery modes, the
 /// clusters keep their version until a user decides.
-fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
+fn recreated_placement_changes_nothing_until_recover_accepts_it(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);
     fleet.kill_hub();
@@ -404,7 +404,7 @@ fn a_placement_made_anew_replaces_nothing_by_itself(fleet: &mut Fleet) {
 }
 
 /// Nothing changes on the clusters. Recreating the MemberClusters resumes delivery.
-fn a_deleted_kind_of_clusters_takes_nothing_along(fleet: &Fleet) {
+fn deleting_the_member_cluster_crd_leaves_objects_running(fleet: &Fleet) {
     const PUSH: &str = "
 apiVersion: cluster.kubernetes-fleet.io/v1beta1
 kind: MemberCluster
@@ -435,7 +435,7 @@ spec: {identity: {kind: ServiceAccount, name: windlass-hub, namespace: fleet-sys
     assert_eq!(placed(fleet, name)[..3], before[..3]);
 }
 
-fn a_deleted_kind_takes_nothing_along(fleet: &Fleet) {
+fn deleting_the_placement_crd_leaves_objects_running(fleet: &Fleet) {
     let name = "kind";
     let before = placed(fleet, name);
     let bindings = owned(fleet, "crb", name, ".metadata.uid");

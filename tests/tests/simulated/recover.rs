@@ -83,7 +83,7 @@ fn value(fleet: &Fleet, plane: &str, namespace: &str) -> String {
 }
 
 /// The hub starts while a placement is being deleted.
-fn what_goes_is_not_made_anew(fleet: &mut Fleet) {
+fn restarted_hub_does_not_reapply_a_terminating_placement(fleet: &mut Fleet) {
     fleet.apply("hub", &content("going", "1"));
     let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}}, resourceSelectors";
     fleet.apply(
@@ -166,17 +166,17 @@ impl DerefMut for Fixture {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        what_goes_is_not_made_anew,
-        what_clusters_have_outlives_the_hubs_memory,
-        recover_shows_what_the_hubs_version_would_change after [what_clusters_have_outlives_the_hubs_memory],
-        accepting_the_hubs_version_delivers_it after [what_clusters_have_outlives_the_hubs_memory],
-        accepting_the_clusters_version_changes_only_the_hub after [what_clusters_have_outlives_the_hubs_memory],
+        restarted_hub_does_not_reapply_a_terminating_placement,
+        members_keep_their_objects_after_a_hub_restore,
+        recover_shows_what_the_hubs_version_would_change after [members_keep_their_objects_after_a_hub_restore],
+        accepting_the_hubs_version_delivers_it after [members_keep_their_objects_after_a_hub_restore],
+        accepting_the_clusters_version_changes_only_the_hub after [members_keep_their_objects_after_a_hub_restore],
         orphans_are_listed_and_not_deleted_by_mistake after [
             accepting_the_hubs_version_delivers_it,
             accepting_the_clusters_version_changes_only_the_hub,
         ],
-        an_adopted_orphan_is_placed_again_unchanged after [what_clusters_have_outlives_the_hubs_memory],
-        a_deleted_orphan_goes_from_one_cluster_only after [
+        an_adopted_orphan_is_placed_again_unchanged after [members_keep_their_objects_after_a_hub_restore],
+        deleting_an_orphan_affects_only_the_named_cluster after [
             accepting_the_hubs_version_delivers_it,
             accepting_the_clusters_version_changes_only_the_hub,
             an_adopted_orphan_is_placed_again_unchanged,
@@ -239,7 +239,7 @@ fn place_two_versions(fleet: &Fleet) {
     });
 }
 
-fn what_clusters_have_outlives_the_hubs_memory(fixture: &mut Fixture) {
+fn members_keep_their_objects_after_a_hub_restore(fixture: &mut Fixture) {
     let fleet = &mut fixture.fleet;
     place_two_versions(fleet);
     fixture.before = MEMBERS.map(|member| identities(fleet, member, &APPS));
@@ -330,7 +330,7 @@ fn an_adopted_orphan_is_placed_again_unchanged(fixture: &Fixture) {
     fixture.assert_unchanged(&["shop", "lost", "left"]);
 }
 
-fn a_deleted_orphan_goes_from_one_cluster_only(fleet: &Fleet) {
+fn deleting_an_orphan_affects_only_the_named_cluster(fleet: &Fleet) {
     command(fleet, "orphans delete left-work --cluster member-1 --yes").unwrap();
     assert_eq!(fleet.get("member-1", "ns left", "{.metadata.uid}"), "");
     assert!(

@@ -128,8 +128,8 @@ struct Fixture {
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         a_killed_leader_is_replaced,
-        a_leader_that_is_told_to_end_hands_over after [a_killed_leader_is_replaced],
-        a_leader_that_wakes_up_late_harms_nothing,
+        leader_hands_over_immediately_on_sigterm after [a_killed_leader_is_replaced],
+        paused_former_leader_exits_without_writing,
         no_hub_acts_while_kubefleet_holds_its_lease,
     };
     vec![list.build()]
@@ -176,7 +176,7 @@ fn a_killed_leader_is_replaced(Fixture { leader, fleet }: &mut Fixture) {
 }
 
 /// The standby waits for no timer: neither for the end of the lease, nor for its next poll.
-fn a_leader_that_is_told_to_end_hands_over(Fixture { leader, fleet }: &mut Fixture) {
+fn leader_hands_over_immediately_on_sigterm(Fixture { leader, fleet }: &mut Fixture) {
     let other = standby(fleet, &PATIENT);
     assert_eq!(lease(fleet, "leaseDurationSeconds"), LONG[1]);
     // Stop the leader while it handles a change.
@@ -189,7 +189,7 @@ fn a_leader_that_is_told_to_end_hands_over(Fixture { leader, fleet }: &mut Fixtu
     *leader = other;
 }
 
-fn a_leader_that_wakes_up_late_harms_nothing(Fixture { leader, fleet }: &mut Fixture) {
+fn paused_former_leader_exits_without_writing(Fixture { leader, fleet }: &mut Fixture) {
     leader.signal("KILL");
     exit_status(leader);
     // Another scenario tests the wait for the lease.

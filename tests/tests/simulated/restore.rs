@@ -146,10 +146,10 @@ struct Fixture {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        bindings_deleted_by_mistake,
-        restored_in_any_order,
+        deleted_bindings_are_recreated_without_changing_members,
+        restoring_objects_in_any_order_changes_nothing_on_members,
     };
-    vec![list.after_each(what_nobody_touched_stays_as_it_is).build()]
+    vec![list.after_each(assert_members_unchanged).build()]
 }
 
 fn set_up() -> Fixture {
@@ -173,12 +173,12 @@ fn set_up() -> Fixture {
     }
 }
 
-fn what_nobody_touched_stays_as_it_is(fixture: &mut Fixture) {
+fn assert_members_unchanged(fixture: &mut Fixture) {
     assert_eq!(running(&fixture.fleet, &fixture.apps), fixture.before);
 }
 
 /// Deletes the bindings of one placement first, and then their CRDs.
-fn bindings_deleted_by_mistake(Fixture { fleet, apps, .. }: &Fixture) {
+fn deleted_bindings_are_recreated_without_changing_members(Fixture { fleet, apps, .. }: &Fixture) {
     let first = &apps[0];
     let names = |fleet: &Fleet| fleet.get("hub", "crb", "{.items[*].metadata.uid}");
     let before = names(fleet);
@@ -210,7 +210,9 @@ fn bindings_deleted_by_mistake(Fixture { fleet, apps, .. }: &Fixture) {
     );
 }
 
-fn restored_in_any_order(Fixture { fleet, apps, .. }: &mut Fixture) {
+fn restoring_objects_in_any_order_changes_nothing_on_members(
+    Fixture { fleet, apps, .. }: &mut Fixture,
+) {
     let saved: Vec<(String, String)> = apps
         .iter()
         .map(|app| {

@@ -46,16 +46,18 @@ fn is_on(fleet: &Fleet, name: &str, index: &str, members: &[&str]) -> bool {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        kinds_that_the_hub_learns_of_later_are_placed,
-        large_contents_are_split_and_arrive_whole,
-        old_contents_go_with_all_their_parts after [large_contents_are_split_and_arrive_whole],
-        a_member_that_joins_later_gets_what_is_placed_everywhere after [old_contents_go_with_all_their_parts],
-        labels_of_members_decide,
-        a_change_that_fails_stops_at_the_budget,
-        what_takes_too_long_is_told after [a_change_that_fails_stops_at_the_budget],
-        a_placement_that_rolls_can_be_deleted after [
-            a_member_that_joins_later_gets_what_is_placed_everywhere,
-            a_change_that_fails_stops_at_the_budget,
+        kinds_installed_after_the_placement_are_placed,
+        large_content_is_split_into_snapshots_and_fully_delivered,
+        old_snapshots_are_deleted_with_all_their_parts after [
+            large_content_is_split_into_snapshots_and_fully_delivered,
+        ],
+        new_member_receives_existing_pick_all_placements after [old_snapshots_are_deleted_with_all_their_parts],
+        cluster_labels_decide_scheduling_but_do_not_evict,
+        failing_rollout_stops_at_max_unavailable,
+        cluster_that_is_not_ready_in_time_reports_a_timeout after [failing_rollout_stops_at_max_unavailable],
+        placement_deleted_during_a_rollout_leaves_nothing_behind after [
+            new_member_receives_existing_pick_all_placements,
+            failing_rollout_stops_at_max_unavailable,
         ],
     };
     vec![list.build()]
@@ -95,7 +97,7 @@ spec:
     )
 }
 
-fn kinds_that_the_hub_learns_of_later_are_placed(fleet: &Fleet) {
+fn kinds_installed_after_the_placement_are_placed(fleet: &Fleet) {
     let crd = |plural: &str| {
         format!(
             "{{group: apiextensions.k8s.io, version: v1, kind: CustomResourceDefinition, name: {plural}.example.com}}"
@@ -156,7 +158,7 @@ fn group(fleet: &Fleet, index: &str, path: &str) -> Vec<String> {
     text.split_terminator(',').map(str::to_owned).collect()
 }
 
-fn large_contents_are_split_and_arrive_whole(fleet: &Fleet) {
+fn large_content_is_split_into_snapshots_and_fully_delivered(fleet: &Fleet) {
     fleet.apply("hub", &namespace("big"));
     for number in 0..PARTS_OF_BIG {
         fleet.apply("hub", &big(number, 'a'));
@@ -220,7 +222,7 @@ fn is_a_complete_group(fleet: &Fleet, index: &str) {
     assert_eq!(found.sum::<usize>(), PARTS_OF_BIG, "{kinds:?}");
 }
 
-fn old_contents_go_with_all_their_parts(fleet: &Fleet) {
+fn old_snapshots_are_deleted_with_all_their_parts(fleet: &Fleet) {
     fleet.apply("hub", &big(3, 'b'));
     eventually("it is available", || {
         is_on(fleet, "big", "1", &MEMBERS[..2])
@@ -234,7 +236,7 @@ fn old_contents_go_with_all_their_parts(fleet: &Fleet) {
     });
 }
 
-fn a_member_that_joins_later_gets_what_is_placed_everywhere(fleet: &Fleet) {
+fn new_member_receives_existing_pick_all_placements(fleet: &Fleet) {
     fleet.join("member-3");
     eventually("it is there, too", || is_on(fleet, "big", "1", &MEMBERS));
     assert_eq!(letters(fleet, "member-3"), "a a a b a a a");
@@ -242,7 +244,7 @@ fn a_member_that_joins_later_gets_what_is_placed_everywhere(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp big --wait=false");
 }
 
-fn labels_of_members_decide(fleet: &Fleet) {
+fn cluster_labels_decide_scheduling_but_do_not_evict(fleet: &Fleet) {
     join_last_member(fleet);
     let policy = |stages: &str| {
         let term =
@@ -311,7 +313,7 @@ fn with_version(fleet: &Fleet, version: u32) -> Vec<&'static str> {
     MEMBERS.into_iter().filter(has).collect()
 }
 
-fn a_change_that_fails_stops_at_the_budget(fleet: &Fleet) {
+fn failing_rollout_stops_at_max_unavailable(fleet: &Fleet) {
     join_last_member(fleet);
     fleet.apply("hub", &namespace("roll"));
     fleet.apply("hub", &app(0, ""));
@@ -409,7 +411,7 @@ fn available(fleet: &Fleet, field: &str) -> Vec<String> {
 const SOON: &str = "NotAllWorkAreAvailable";
 const READY: &str = "AllWorkAreAvailable";
 
-fn what_takes_too_long_is_told(fleet: &mut Fleet) {
+fn cluster_that_is_not_ready_in_time_reports_a_timeout(fleet: &mut Fleet) {
     let version: u32 = of_placement(fleet, "roll", "{.status.observedResourceIndex}")
         .parse()
         .unwrap();
@@ -495,7 +497,7 @@ fn what_takes_too_long_is_told(fleet: &mut Fleet) {
     with_timeout(fleet, "1h");
 }
 
-fn a_placement_that_rolls_can_be_deleted(fleet: &Fleet) {
+fn placement_deleted_during_a_rollout_leaves_nothing_behind(fleet: &Fleet) {
     let version = of_placement(fleet, "roll", "{.status.observedResourceIndex}")
         .parse::<u32>()
         .unwrap();

@@ -133,27 +133,36 @@ fn set_up() -> Fleet {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_version_goes_stage_by_stage,
-        begin::what_can_not_begin_says_why after [a_version_goes_stage_by_stage],
-        begin::a_run_that_is_stopped_stands after [a_version_goes_stage_by_stage],
-        begin::another_run_takes_over after [a_version_goes_stage_by_stage],
-        begin::an_older_version_comes_back after [a_run_that_is_stopped_stands, another_run_takes_over],
-        begin::a_run_goes_on_while_selectors_are_wrong after [a_version_goes_stage_by_stage],
-        begin::a_namespace_has_runs_of_its_own,
-        begin::a_rolling_placement_is_handed_over_as_it_is after [what_can_not_begin_says_why],
-        back::failures_end_a_run_and_clusters_go_back,
-        back::failures_within_the_threshold_are_passed_over after [failures_end_a_run_and_clusters_go_back],
+        update_run_rolls_out_stage_by_stage,
+        begin::invalid_run_reports_why_initialization_failed after [update_run_rolls_out_stage_by_stage],
+        begin::stopped_run_makes_no_progress_until_it_is_resumed after [update_run_rolls_out_stage_by_stage],
+        begin::new_run_supersedes_the_active_one after [update_run_rolls_out_stage_by_stage],
+        begin::run_can_roll_out_an_older_snapshot after [
+            stopped_run_makes_no_progress_until_it_is_resumed,
+            new_run_supersedes_the_active_one,
+        ],
+        begin::invalid_selectors_block_new_runs_but_not_the_active_one after [update_run_rolls_out_stage_by_stage],
+        begin::namespaced_run_rolls_out_a_resource_placement,
+        begin::switching_to_the_external_strategy_keeps_the_running_version after [
+            invalid_run_reports_why_initialization_failed,
+        ],
+        back::exceeding_the_failure_threshold_rolls_clusters_back,
+        back::failures_within_the_threshold_do_not_fail_the_run after [
+            exceeding_the_failure_threshold_rolls_clusters_back,
+        ],
         labels::a_changed_label_waits_for_the_next_run,
         labels::a_rollback_restores_the_earlier_labels,
-        labels::a_run_removes_no_protected_cluster,
-        members::clusters_come_and_go,
-        members::a_strict_run_ends_when_clusters_change after [clusters_come_and_go],
-        members::a_cluster_that_leaves_is_skipped after [clusters_come_and_go],
+        labels::run_does_not_remove_a_protected_app_from_deselected_clusters,
+        members::run_skips_deselected_clusters_and_reports_new_ones,
+        members::strict_run_fails_when_the_selected_clusters_change after [
+            run_skips_deselected_clusters_and_reports_new_ones,
+        ],
+        members::a_cluster_that_leaves_is_skipped after [run_skips_deselected_clusters_and_reports_new_ones],
     };
     vec![list.build()]
 }
 
-fn a_version_goes_stage_by_stage(fleet: &Fleet) {
+fn update_run_rolls_out_stage_by_stage(fleet: &Fleet) {
     fleet.apply("hub", &content("web", "1"));
     fleet.apply("hub", &placement("web"));
     eventually("the status names the kind that moves it", || {

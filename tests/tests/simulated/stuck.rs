@@ -17,13 +17,15 @@ const METRIC: &str = "windlass_placement_blocked_clusters";
 
 pub fn tests() -> Vec<Group> {
     let scenarios = scenarios! { set_up;
-        every_place_names_the_cluster_that_blocks,
-        a_restart_repeats_no_status_and_no_event after [every_place_names_the_cluster_that_blocks],
-        a_fix_ends_the_report after [every_place_names_the_cluster_that_blocks],
+        status_events_metrics_and_dashboard_name_the_blocking_cluster,
+        a_restart_repeats_no_status_and_no_event after [status_events_metrics_and_dashboard_name_the_blocking_cluster],
+        fixing_the_workload_clears_the_blocked_metric after [
+            status_events_metrics_and_dashboard_name_the_blocking_cluster,
+        ],
         clusters_with_the_same_problem_are_reported_together,
         an_update_run_says_what_it_waits_for,
-        offline::an_unreachable_cluster_is_not_ready_by_its_last_report,
-        demo::the_demo_ends_with_the_cause_and_serves_the_dashboard,
+        offline::unreachable_cluster_is_not_ready_despite_its_last_report,
+        demo::demo_reports_the_blocked_rollout_and_serves_the_dashboard,
     };
     vec![scenarios.build()]
 }
@@ -111,7 +113,7 @@ fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "no {part:?} in:\n{text}");
 }
 
-fn every_place_names_the_cluster_that_blocks(fleet: &mut Fleet) {
+fn status_events_metrics_and_dashboard_name_the_blocking_cluster(fleet: &mut Fleet) {
     let one_by_one = "strategy: {rollingUpdate: {maxUnavailable: 1}}";
     fleet.apply("hub", &app("web", ""));
     fleet.apply("hub", &placement("web", one_by_one));
@@ -176,7 +178,7 @@ fn a_restart_repeats_no_status_and_no_event(fleet: &mut Fleet) {
     assert_eq!(events(fleet, "web").len(), 1);
 }
 
-fn a_fix_ends_the_report(fleet: &mut Fleet) {
+fn fixing_the_workload_clears_the_blocked_metric(fleet: &mut Fleet) {
     fleet.apply("hub", &app("web", ""));
     cli(fleet, "wait web --timeout 90s");
     eventually("the series is gone", || series(fleet, "web").is_empty());

@@ -21,8 +21,8 @@ const QUOTA_FLAG: &str = "--allowed-in-namespaced-placements=quota";
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
-        limits_and_pod_security_need_a_permission,
-        what_is_no_longer_allowed_stays_on_the_clusters,
+        quotas_and_privileged_pods_require_a_hub_flag,
+        placed_objects_stay_when_their_kind_is_no_longer_allowed,
     };
     vec![list.build()]
 }
@@ -74,7 +74,7 @@ fn is_refused(fleet: &Fleet, name: &str, needs: &str) {
     });
 }
 
-fn limits_and_pod_security_need_a_permission() {
+fn quotas_and_privileged_pods_require_a_hub_flag() {
     let fleet = set_up("tenants", &[]);
     fleet.apply("member-1", &quota(2));
     fleet.apply("hub", &quota(500));
@@ -98,7 +98,7 @@ fn limits_and_pod_security_need_a_permission() {
 }
 
 /// An earlier version of the hub placed these objects without the flag.
-fn what_is_no_longer_allowed_stays_on_the_clusters() {
+fn placed_objects_stay_when_their_kind_is_no_longer_allowed() {
     let mut fleet = set_up("tenants-upgrade", &[QUOTA_FLAG]);
     place_in_envelope(&fleet, "quota", &quota(100));
     fleet.apply("hub", RANGE);

@@ -186,7 +186,7 @@ impl Scene {
 }
 
 #[test]
-fn each_kind_of_workload_reports_its_image() {
+fn image_pull_failure_is_reported_for_each_workload_kind() {
     for kind in ["Deployment", "StatefulSet", "DaemonSet", "Job"] {
         play(async move |scene| {
             scene.write("web", kind, "app", "missing:1");
@@ -209,7 +209,7 @@ fn each_kind_of_workload_reports_its_image() {
 }
 
 #[test]
-fn a_cause_outlasts_restarts_and_the_timeout_and_ends_with_its_version() {
+fn failure_cause_stays_reported_until_a_new_version_is_applied() {
     play(async |scene| {
         scene.write("web", "Deployment", "app", "missing:1");
         scene.place();
@@ -253,7 +253,7 @@ fn a_cause_outlasts_restarts_and_the_timeout_and_ends_with_its_version() {
 }
 
 #[test]
-fn workloads_that_start_normally_cost_no_request() {
+fn healthy_workloads_cause_no_diagnostic_requests() {
     play(async |scene| {
         for kind in ["Deployment", "StatefulSet", "DaemonSet", "Job"] {
             scene.write("web", kind, "app", "web:1");
@@ -270,7 +270,7 @@ fn workloads_that_start_normally_cost_no_request() {
 }
 
 #[test]
-fn a_thousand_failing_workloads_share_their_requests() {
+fn diagnosing_a_thousand_failing_workloads_takes_few_requests() {
     play(async |scene| {
         for number in 0..1000 {
             scene.write(

@@ -171,7 +171,7 @@ fn a_change_costs_the_same_with_more_clusters_and_placements() {
 }
 
 #[test]
-fn a_restart_writes_nothing_and_reads_members_by_kind() {
+fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
     let [few, many] = [1, 8].map(|apps| {
         let mut requests = on_fleet(EACH, apps, async |fleet| {
             fleet.process.kill();

@@ -145,7 +145,7 @@ fn assert_no_failures(failures: &BTreeMap<u64, impl Display>) {
 /// `WINDLASS_SEED` replays one seed and prints all events. `WINDLASS_SEEDS` sets the number of seeds,
 /// `WINDLASS_MINUTES` the duration, and `WINDLASS_FIRST_SEED` the first seed.
 #[test]
-fn every_course_of_events_ends_well() {
+fn fleet_converges_and_invariants_hold_under_random_faults() {
     note_panics();
     let template = Arc::new(Template::new());
     // Trigger the process's one-time initialization first. Otherwise it would change the order of one seed's hash maps.
@@ -169,7 +169,7 @@ fn every_course_of_events_ends_well() {
 /// `WINDLASS_CLUSTERS` and `WINDLASS_PLACEMENTS` set the fleet's size.
 #[test]
 #[ignore = "it is no test: hack/simulate --clusters N runs it"]
-fn a_large_fleet() {
+fn measure_the_cost_of_a_large_fleet() {
     let placements = number("WINDLASS_PLACEMENTS").unwrap_or(1000);
     let clusters = number("WINDLASS_CLUSTERS").unwrap_or(1000);
     scale::run(

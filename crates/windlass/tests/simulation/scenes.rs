@@ -49,7 +49,7 @@ fn write(play: &Play) {
 
 /// The status used to show the index of a version that no cluster got.
 #[test]
-fn a_version_that_can_not_be_built_is_on_no_cluster() {
+fn status_never_claims_a_version_that_failed_to_render() {
     let template = Arc::new(Template::new());
     for fault in Fault::ALL {
         let template = Arc::clone(&template);
@@ -74,7 +74,7 @@ fn a_version_that_can_not_be_built_is_on_no_cluster() {
 
 /// The restored claim has the signature of an earlier hub process. The hub used to mistake that for a copy of itself.
 #[test]
-fn a_cluster_that_is_restored_is_no_other_hubs() {
+fn restored_member_is_not_mistaken_for_claimed_by_another_hub() {
     let template = Arc::new(Template::new());
     let played = alone(async move || {
         let mut play = begin(&template);
@@ -103,7 +103,7 @@ fn a_cluster_that_is_restored_is_no_other_hubs() {
 /// The restored bindings say that two clusters are available, and nothing about the third. The hub used to assume that
 /// only the third was in progress, and updated it while another one was unavailable.
 #[test]
-fn a_hub_that_is_restored_during_a_rollout_asks_the_clusters_first() {
+fn hub_restored_during_a_rollout_respects_max_unavailable() {
     let template = Arc::new(Template::new());
     let played = alone(async move || {
         let mut play = begin(&template);

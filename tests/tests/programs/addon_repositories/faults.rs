@@ -220,7 +220,7 @@ pub fn basic(user: &str, password: &str) -> String {
     text
 }
 
-pub fn every_fault_is_called_by_its_name(bed: &Bed) {
+pub fn each_server_fault_has_its_reason_and_retry_delay(bed: &Bed) {
     let answers = answers();
     let servers = servers(&bed.web);
     let mut manifests = Vec::new();
@@ -263,9 +263,9 @@ pub fn every_fault_is_called_by_its_name(bed: &Bed) {
         "| fault | never read | read before | kstatus | next | message |\n|---|---|---|---|---|---|"
     );
     for row in answers.iter().chain(&servers) {
-        is_called_by_its_name(bed, row);
+        assert_fault_is_reported(bed, row);
     }
-    who_may_not_read_is_told_so(bed);
+    wrong_password_is_reported_until_it_is_fixed(bed);
     // Retries would disturb the scenarios that count requests. Keep only the repositories that later scenarios need.
     let fresh = answers
         .iter()
@@ -287,7 +287,7 @@ pub fn every_fault_is_called_by_its_name(bed: &Bed) {
         .kubectl("hub", &format!("delete addonrepo {}", all.join(" ")));
 }
 
-fn is_called_by_its_name(bed: &Bed, row: &Row) {
+fn assert_fault_is_reported(bed: &Bed, row: &Row) {
     let (fresh, latched, verdict) = match row.class {
         Terminal(reason) => {
             let told = format!("Ready=False/{reason} Synced=False/SyncFailed Stalled=True/{reason}");
@@ -303,14 +303,14 @@ fn is_called_by_its_name(bed: &Bed, row: &Row) {
     let object = bed.stands(&name, &fresh, verdict);
     let said = message(&object, "Synced");
     assert!(said.contains(row.words), "{}: {said}", row.name);
-    let minutes = is_asked_again_when_it_should(&object, row);
+    let minutes = assert_retry_delay(&object, row);
     assert!(bed.charts(&name).is_empty());
     let before = if row.url.is_some() {
         "-"
     } else {
         let name = format!("latched-{}", row.name);
         let object = bed.stands(&name, &latched, verdict);
-        is_asked_again_when_it_should(&object, row);
+        assert_retry_delay(&object, row);
         assert!(!object["status"]["lastSuccessfulFetchTime"].is_null());
         assert_eq!(object["status"]["chartCount"], 1, "{}", row.name);
         assert_eq!(bed.offers(&name), ["web: 1.0.0"], "{}", row.name);
@@ -323,7 +323,7 @@ fn is_called_by_its_name(bed: &Bed, row: &Row) {
 }
 
 /// Checks the time of the next sync, and returns the delay in minutes.
-fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
+fn assert_retry_delay(object: &Value, row: &Row) -> f64 {
     let status = &object["status"];
     let synced = super::condition(object, "Synced");
     let at = time(&synced["lastTransitionTime"]);
@@ -348,7 +348,7 @@ fn is_asked_again_when_it_should(object: &Value, row: &Row) -> f64 {
 }
 
 /// Basic authentication for a classic repository. Failure and recovery each emit an event.
-fn who_may_not_read_is_told_so(bed: &Bed) {
+fn wrong_password_is_reported_until_it_is_fixed(bed: &Bed) {
     let reply = Reply::Guarded(basic(USER, PASSWORD), Box::new(Reply::text(INDEX)));
     bed.web.reply("/guarded/index.yaml", reply);
     let data = |password: &str| format!("{{username: {USER}, password: {password}}}");

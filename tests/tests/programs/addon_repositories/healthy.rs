@@ -35,7 +35,7 @@ fn gzip(text: &str) -> Vec<u8> {
     child.wait_with_output().unwrap().stdout
 }
 
-pub fn a_classic_repository_is_read(bed: &Bed) {
+pub fn classic_repository_is_synced_into_addon_charts(bed: &Bed) {
     for version in ["0.9.0", "1.0.0", "1.10.0", "1.9.0", "2.0.0-rc.1"] {
         let chart = Chart::new("web", version)
             .with("description: Serves pages.")
@@ -96,14 +96,14 @@ pub fn a_classic_repository_is_read(bed: &Bed) {
         web["metadata"]["ownerReferences"][0]["uid"],
         object["metadata"]["uid"]
     );
-    what_kubectl_shows(bed);
+    kubectl_shows_the_printer_columns(bed);
     eventually("an event tells of it", || {
         bed.events("classic", "Success") == ["Normal The repository can be read."]
     });
-    only_what_is_asked_for_is_kept(bed);
+    chart_filter_and_version_limit_apply(bed);
 }
 
-fn what_kubectl_shows(bed: &Bed) {
+fn kubectl_shows_the_printer_columns(bed: &Bed) {
     let table = |args: &str| -> Vec<Vec<String>> {
         let text = bed.fleet.kubectl("hub", args);
         // Columns are at least three blanks apart.
@@ -139,7 +139,7 @@ fn what_kubectl_shows(bed: &Bed) {
     assert_eq!(row[1..4], ["classic", "web", "1.10.0"]);
 }
 
-fn only_what_is_asked_for_is_kept(bed: &Bed) {
+fn chart_filter_and_version_limit_apply(bed: &Bed) {
     let url = format!("{}/charts", bed.web.url());
     bed.repository(
         "some",

@@ -46,7 +46,7 @@ fn credentials(bed: &Bed, password: &str) {
     bed.fleet.apply("hub", &secret("registry", &data));
 }
 
-pub fn a_registry_is_read(bed: &mut Bed) {
+pub fn registry_is_synced_once_its_credentials_are_valid(bed: &mut Bed) {
     let registry = filled(&bed.helm);
     let url = format!("oci://{}/team/charts", registry.host());
     // Without credentials, the message suggests `spec.secretRef`.
@@ -111,12 +111,12 @@ pub fn a_registry_is_read(bed: &mut Bed) {
     assert_eq!(bed.offers("registry"), offers, "what was known stays");
     credentials(bed, Registry::PASSWORD);
     bed.stands("registry", HEALTHY, Status::Current);
-    one_chart_that_is_not_there(bed, &url);
-    what_another_place_says_is_forgotten(bed, &url);
+    missing_chart_stalls_the_repository(bed, &url);
+    url_change_discards_the_old_digests(bed, &url);
     bed.registry = Some(registry);
 }
 
-fn one_chart_that_is_not_there(bed: &Bed, url: &str) {
+fn missing_chart_stalls_the_repository(bed: &Bed, url: &str) {
     let spec = format!("{{url: '{url}/none', secretRef: {{name: registry}}}}");
     bed.repository("none", &spec);
     let missing = "Ready=False/SourceNotFound Synced=False/SyncFailed Stalled=True/SourceNotFound";
@@ -128,7 +128,7 @@ fn one_chart_that_is_not_there(bed: &Bed, url: &str) {
 }
 
 /// A classic repository and the registry have the same versions of a chart, with different digests.
-fn what_another_place_says_is_forgotten(bed: &Bed, url: &str) {
+fn url_change_discards_the_old_digests(bed: &Bed, url: &str) {
     let mut index = "apiVersion: v1\nentries:\n  web:\n".to_owned();
     for number in 0..VERSIONS {
         index.push_str(&format!(
@@ -157,7 +157,7 @@ fn what_another_place_says_is_forgotten(bed: &Bed, url: &str) {
     }
 }
 
-pub fn a_registry_with_tls_is_read(bed: &Bed) {
+pub fn tls_registry_needs_a_trusted_ca_or_skip_verify(bed: &Bed) {
     let tls = bed.fleet.tls();
     let registry = Registry::start("addon-repositories", Auth::Open, Some(&tls));
     let archive = bed.helm.pack("pushed", &Chart::new("web", "1.0.0"));

@@ -12,14 +12,14 @@ use super::{Bed, HEALTHY, LOUD, conditions_of, message, text_of};
 /// Shortens the interval to one second. Syncs that are already scheduled keep their time.
 const COMPRESSED: (&str, &str) = ("WINDLASS_ADDON_INTERVAL", "1");
 
-pub fn at_rest_nothing_is_written(bed: &Bed) {
+pub fn idle_hub_neither_writes_nor_fetches(bed: &Bed) {
     let before = bed.fleet.settled(|_| true);
     let asked = bed.web.count();
     assert_eq!(bed.fleet.settled(|_| true), before);
     assert_eq!(bed.web.count(), asked, "and nobody is asked");
 }
 
-pub fn another_leader_asks_for_nothing(bed: &mut Bed) {
+pub fn leader_change_causes_no_fetch(bed: &mut Bed) {
     let status = |bed: &Bed| {
         bed.fleet
             .get("hub", "addonrepositories", "{.items[*].status}")
@@ -35,7 +35,7 @@ pub fn another_leader_asks_for_nothing(bed: &mut Bed) {
     assert_eq!(status(bed), before);
 }
 
-pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
+pub fn failed_fetches_back_off_and_recover_automatically(bed: &mut Bed) {
     // With `Retry-After`, the hub sends only one request per attempt. The header's delay is shorter than the backoff,
     // so the backoff applies.
     let fails =
@@ -78,7 +78,7 @@ pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
         "{said}"
     );
     bed.web.reply("/failing/index.yaml", Reply::text(INDEX));
-    what_somebody_changes_is_restored(bed);
+    edited_addon_chart_is_restored(bed);
     let object = bed.stands("failing", HEALTHY, Status::Current);
     assert!(object["status"]["consecutiveFetchFailures"].is_null());
     let requests = bed.web.requests("/failing/index.yaml");
@@ -93,7 +93,7 @@ pub fn failures_have_their_distances_and_recover_by_themselves(bed: &mut Bed) {
 }
 
 /// The hub restores an edited AddonChart even while the server responds with 304.
-fn what_somebody_changes_is_restored(bed: &Bed) {
+fn edited_addon_chart_is_restored(bed: &Bed) {
     bed.web.reply("/often/index.yaml", Reply::text(INDEX));
     bed.repository("often", &format!("{{url: '{}/often'}}", bed.web.url()));
     let told = || {
@@ -133,7 +133,7 @@ fn what_somebody_changes_is_restored(bed: &Bed) {
 }
 
 /// This includes old versions, which the hub doesn't recheck in each sync.
-pub fn what_somebody_changes_of_a_registry_is_restored(bed: &Bed) {
+pub fn edited_addon_chart_of_a_registry_is_restored(bed: &Bed) {
     let versions = || bed.charts("registry").pop().unwrap_or_default()["spec"]["versions"].clone();
     let synced = || bed.object("registry")["status"]["lastSuccessfulSyncTime"].clone();
     let (before, last) = (versions(), synced());

@@ -12,15 +12,15 @@ const BOTH: &str = "member-1, member-2";
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;
-        a_split_hands_over_what_the_new_placement_wants,
+        plan_shows_handovers_when_a_placement_is_split,
         a_rename_deletes_nothing_once_the_new_placement_exists,
-        changes_on_the_hub_are_listed_with_their_causes,
-        the_dashboard_marks_data,
-        a_removal_that_waits_for_a_cluster_is_shown after [
-            a_split_hands_over_what_the_new_placement_wants,
+        plan_lists_each_deletion_with_its_cause,
+        dashboard_preview_flags_deletions_that_lose_data,
+        removal_blocked_by_an_unreachable_cluster_is_reported after [
+            plan_shows_handovers_when_a_placement_is_split,
             a_rename_deletes_nothing_once_the_new_placement_exists,
-            changes_on_the_hub_are_listed_with_their_causes,
-            the_dashboard_marks_data
+            plan_lists_each_deletion_with_its_cause,
+            dashboard_preview_flags_deletions_that_lose_data
         ],
     }
     .build()
@@ -99,7 +99,7 @@ fn deletions(fleet: &Fleet, args: &[&str]) -> Vec<String> {
         .collect()
 }
 
-fn a_split_hands_over_what_the_new_placement_wants(fleet: &Fleet) {
+fn plan_shows_handovers_when_a_placement_is_split(fleet: &Fleet) {
     place(fleet, "shop", "");
     assert_eq!(deletions(fleet, &["shop"]), [""; 0]);
     let old = placement("shop", "shop", "NamespaceOnly", BOTH);
@@ -170,7 +170,7 @@ fn a_rename_deletes_nothing_once_the_new_placement_exists(fleet: &mut Fleet) {
     fleet.start_hub();
 }
 
-fn changes_on_the_hub_are_listed_with_their_causes(fleet: &mut Fleet) {
+fn plan_lists_each_deletion_with_its_cause(fleet: &mut Fleet) {
     place(
         fleet,
         "app",
@@ -225,7 +225,7 @@ spec:
     fleet.start_hub();
 }
 
-fn the_dashboard_marks_data(fleet: &Fleet) {
+fn dashboard_preview_flags_deletions_that_lose_data(fleet: &Fleet) {
     place(fleet, "shown", "");
     let dashboard = Dashboard::start(&fleet.kubeconfig("hub"), &["--port=0"], Path::new("true"));
     let (_, form) = dashboard.http.get("/preview", &[]);
@@ -252,7 +252,7 @@ fn the_dashboard_marks_data(fleet: &Fleet) {
     }
 }
 
-fn a_removal_that_waits_for_a_cluster_is_shown(fleet: &mut Fleet) {
+fn removal_blocked_by_an_unreachable_cluster_is_reported(fleet: &mut Fleet) {
     place(fleet, "away", "");
     let only = |clusters| placement("away", "away", "NamespaceWithResources", clusters);
     let scheduled = || condition(fleet, "away", "Scheduled", "message");

@@ -20,12 +20,12 @@ subjects: [{kind: User, name: user-held, apiGroup: rbac.authorization.k8s.io}]
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;
-        clusters_are_given_up_and_keep_what_runs,
-        one_that_was_given_up_comes_back after [clusters_are_given_up_and_keep_what_runs],
-        clocks_that_are_wrong_harm_nothing,
-        a_namespace_that_goes_under_a_dead_agent_comes_back after [one_that_was_given_up_comes_back],
-        one_whose_cluster_is_gone_goes after [one_that_was_given_up_comes_back],
-        a_silent_agent_is_named,
+        forced_leave_keeps_the_objects_of_unresponsive_agents,
+        force_removed_cluster_can_rejoin after [forced_leave_keeps_the_objects_of_unresponsive_agents],
+        agent_clock_skew_does_not_affect_cluster_health,
+        deleted_member_namespace_is_recreated_despite_a_dead_agent after [force_removed_cluster_can_rejoin],
+        member_namespace_is_deleted_once_its_cluster_is_gone after [force_removed_cluster_can_rejoin],
+        blocked_deletion_names_the_silent_cluster,
     }
     .build()
 }
@@ -58,7 +58,7 @@ fn set_up() -> Bed {
 
 /// A skewed timestamp must neither look like silence nor hide it. In the suites, a cluster is unhealthy after ten
 /// seconds.
-fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
+fn agent_clock_skew_does_not_affect_cluster_health(Bed { agents, fleet }: &Bed) {
     let clusters = ["ahead", "behind"];
     for (name, hours) in clusters.iter().zip([5, -5]) {
         agents.set_clock(name, hours);
@@ -101,7 +101,7 @@ fn clocks_that_are_wrong_harm_nothing(Bed { agents, fleet }: &Bed) {
 }
 
 /// One agent is dead, and the other refuses to leave. The command runs with its default timeout.
-fn clusters_are_given_up_and_keep_what_runs(Bed { agents, fleet }: &Bed) {
+fn forced_leave_keeps_the_objects_of_unresponsive_agents(Bed { agents, fleet }: &Bed) {
     agents.behave("held", Behaviour::HoldsOn);
     agents.behave("dead", Behaviour::Silent);
     let said: Vec<_> = std::thread::scope(|scope| {
@@ -123,7 +123,7 @@ fn clusters_are_given_up_and_keep_what_runs(Bed { agents, fleet }: &Bed) {
     assert!(removed.is_empty(), "{removed:?}");
 }
 
-fn one_that_was_given_up_comes_back(Bed { agents, fleet }: &Bed) {
+fn force_removed_cluster_can_rejoin(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Good);
     fleet.apply("hub", &cluster("dead"));
     eventually("it has joined again, and has the placement", || {
@@ -132,7 +132,7 @@ fn one_that_was_given_up_comes_back(Bed { agents, fleet }: &Bed) {
 }
 
 /// The hub must not wait for the Works' finalizers, because no agent will remove them.
-fn a_namespace_that_goes_under_a_dead_agent_comes_back(Bed { agents, fleet }: &Bed) {
+fn deleted_member_namespace_is_recreated_despite_a_dead_agent(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Silent);
     let uid = || fleet.get("hub", "ns fleet-member-dead", "{.metadata.uid}");
     let before = uid();
@@ -154,7 +154,7 @@ fn a_namespace_that_goes_under_a_dead_agent_comes_back(Bed { agents, fleet }: &B
     assert!(removed.is_empty(), "{removed:?}");
 }
 
-fn one_whose_cluster_is_gone_goes(Bed { agents, fleet }: &Bed) {
+fn member_namespace_is_deleted_once_its_cluster_is_gone(Bed { agents, fleet }: &Bed) {
     agents.behave("dead", Behaviour::Silent);
     fleet.kubectl("hub", "delete cluster dead --wait=false");
     let patch = r#"patch cluster dead --type=merge -p {"metadata":{"finalizers":null}}"#;
@@ -166,7 +166,7 @@ fn one_whose_cluster_is_gone_goes(Bed { agents, fleet }: &Bed) {
     });
 }
 
-fn a_silent_agent_is_named(Bed { agents, fleet }: &Bed) {
+fn blocked_deletion_names_the_silent_cluster(Bed { agents, fleet }: &Bed) {
     agents.behave("quiet", Behaviour::Silent);
     eventually("the hub has noticed the silence", || {
         let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";

@@ -54,9 +54,9 @@ struct Bed {
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;
-        a_change_that_is_called_off_is_not_said_to_go_on,
-        a_cluster_changes_its_mode_and_keeps_everything,
-        a_cluster_is_purged_while_its_mode_changes after [a_cluster_changes_its_mode_and_keeps_everything],
+        cancelled_migration_clears_the_migrating_condition,
+        migration_between_pull_and_push_keeps_all_objects,
+        cluster_can_be_purged_during_a_migration after [migration_between_pull_and_push_keeps_all_objects],
     }
     .build()
 }
@@ -87,7 +87,7 @@ fn set_up() -> Bed {
     }
 }
 
-fn a_cluster_changes_its_mode_and_keeps_everything(bed: &Bed) {
+fn migration_between_pull_and_push_keeps_all_objects(bed: &Bed) {
     let Bed {
         agents,
         fleet,
@@ -133,7 +133,7 @@ fn migrate(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
     fleet.windlass(&all)
 }
 
-fn a_change_that_is_called_off_is_not_said_to_go_on(Bed { fleet, .. }: &Bed) {
+fn cancelled_migration_clears_the_migrating_condition(Bed { fleet, .. }: &Bed) {
     let migrating = || {
         let path = "{.status.conditions[?(@.type==\"Migrating\")].status}";
         fleet.get("hub", "cluster member-1", path)
@@ -146,7 +146,7 @@ fn a_change_that_is_called_off_is_not_said_to_go_on(Bed { fleet, .. }: &Bed) {
 }
 
 fn to_push(fleet: &Fleet) {
-    refused::a_change_waits_for_what_is_refused(fleet, "push");
+    refused::migration_waits_for_a_failing_override(fleet, "push");
     let refused = fleet.windlass(&[
         "join",
         "member-1",
@@ -171,7 +171,7 @@ fn to_push(fleet: &Fleet) {
 }
 
 fn to_pull(fleet: &Fleet) {
-    refused::a_change_waits_for_what_is_refused(fleet, "pull");
+    refused::migration_waits_for_a_failing_override(fleet, "pull");
     let said = migrate(fleet, &["--to", "pull", "--agent", "User:user-member-1"]);
     assert!(said.unwrap().contains("is in pull mode"));
     let secret = "secret windlass-cluster-member-1 -n fleet-system";
@@ -182,7 +182,7 @@ fn to_pull(fleet: &Fleet) {
 
 /// The agent has already left because of the migration. So the hub purges the cluster itself, and then revokes its own
 /// rights.
-fn a_cluster_is_purged_while_its_mode_changes(Bed { agents, fleet, .. }: &Bed) {
+fn cluster_can_be_purged_during_a_migration(Bed { agents, fleet, .. }: &Bed) {
     agents.behave("member-1", Behaviour::HoldsOn);
     let member = fleet.kubeconfig("member-1");
     let member = member.to_string_lossy();

@@ -80,7 +80,7 @@ spec:
     )
 }
 
-pub fn a_placement_of_the_users_own(bed: &Bed) {
+pub fn addon_can_use_a_placement_created_by_the_user(bed: &Bed) {
     bed.apply(&large("big", "one", Some("mine")));
     bed.says("big", "PlacementNotFound", "mine");
     // This placement selects only some of the envelopes.
@@ -110,7 +110,7 @@ pub fn a_placement_of_the_users_own(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete crp mine --timeout=60s");
 }
 
-pub fn what_is_not_its_own_is_left_alone(bed: &Bed) {
+pub fn addon_leaves_foreign_namespaces_and_objects_alone(bed: &Bed) {
     let reserved = addon("reserved", "small", "2.0.0", "")
         .replace("namespace: reserved", "namespace: kube-public");
     bed.apply(&reserved);
@@ -224,7 +224,7 @@ pub fn edited_envelopes_are_restored(bed: &Bed) {
 
 /// The Addon has lost its status and its envelopes, as after a restore. Its objects stay on the members, and
 /// `windlass plan` agrees.
-pub fn a_lost_status_takes_nothing_away(bed: &mut Bed) {
+pub fn losing_the_addon_status_deletes_nothing_on_members(bed: &mut Bed) {
     let runs = |bed: &Bed| bed.is_everywhere("cm small -n lost", "{.data.value}", "one");
     bed.apply(&addon("lost", "small", "2.0.0", "  values: {value: one}"));
     bed.ready("lost");

@@ -70,7 +70,7 @@ fn demo(values: &str) -> String {
     addon("demo", "demo", "0.1.0", &more)
 }
 
-pub fn a_chart_of_helm_create_is_placed(bed: &Bed) {
+pub fn chart_generated_by_helm_create_is_placed(bed: &Bed) {
     let before = writes(bed);
     bed.apply(&demo("{replicaCount: 2}"));
     let took = bed.ready("demo");
@@ -166,7 +166,7 @@ fn is_legible(bed: &Bed) {
 }
 
 /// Our labels and annotations don't help either. The hub trusts only envelopes that it has rendered itself.
-pub fn a_tenant_may_place_no_roles(bed: &Bed) {
+pub fn tenant_cannot_place_roles_by_imitating_an_addon(bed: &Bed) {
     bed.apply(
         "
 {apiVersion: v1, kind: Namespace, metadata: {name: tenant}}
@@ -220,7 +220,7 @@ data:
     bed.fleet.kubectl("hub", "delete crp tenant --timeout=60s");
 }
 
-pub fn changes_roll_within_the_strategy(bed: &Bed) {
+pub fn value_changes_roll_out_within_max_unavailable(bed: &Bed) {
     let index = || bed.get("crp addon-demo", "{.status.observedResourceIndex}");
     assert_eq!(index(), "0");
     let (old, before) = (bed.status("demo", "renderDigest"), writes(bed));
@@ -251,7 +251,7 @@ pub fn changes_roll_within_the_strategy(bed: &Bed) {
 }
 
 /// Neither reading the repository again nor a restart.
-pub fn nothing_moves_without_a_reason(bed: &mut Bed) {
+pub fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
     bed.ready("demo");
     let counts =
         |line: &str| !line.contains("memberclusters/status") && !line.contains("addonrepositories");

@@ -23,7 +23,7 @@ pub fn publish(bed: &Bed) {
     bed.pack(&Chart::new("late", "1.0.0").file("templates/a.yaml", TEMPLATE));
 }
 
-pub fn what_takes_too_long_says_so_and_goes_on(bed: &Bed) {
+pub fn addon_reports_a_timeout_and_still_becomes_ready(bed: &Bed) {
     let refused = bed
         .fleet
         .try_kubectl("hub", "apply --server-side -f -", Some(&late("0s")))

@@ -25,7 +25,7 @@ fn break_down(bed: &Bed) {
     );
 }
 
-pub fn a_stale_catalogue_disturbs_nothing(bed: &Bed) {
+pub fn repository_outage_does_not_affect_running_addons(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");
     let trace = bed.trace("steady");
@@ -54,7 +54,7 @@ pub fn a_stale_catalogue_disturbs_nothing(bed: &Bed) {
 }
 
 /// This also works during a long delay that the server has requested with `Retry-After`.
-pub fn what_runs_is_mended_meanwhile(bed: &Bed) {
+pub fn deleted_envelope_is_restored_during_a_repository_outage(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");
     let trace = bed.trace("steady");
@@ -82,7 +82,7 @@ pub fn what_runs_is_mended_meanwhile(bed: &Bed) {
 }
 
 /// Each repository has its own queue of downloads.
-pub fn a_repository_that_hangs_holds_up_its_own_alone(bed: &Bed) {
+pub fn hanging_repository_blocks_only_its_own_addons(bed: &Bed) {
     bed.web.serve("/hangs", &bed.helm.path("charts"));
     let repository = bed.repository().replace("name: charts", "name: hangs");
     bed.apply(&repository.replace("/charts'", "/hangs', timeout: 20s"));
@@ -119,7 +119,7 @@ pub fn a_repository_that_hangs_holds_up_its_own_alone(bed: &Bed) {
         .kubectl("hub", "delete addonrepository hangs --timeout=30s");
 }
 
-pub fn deletion_needs_no_repository(bed: &Bed) {
+pub fn addon_can_be_deleted_after_its_repository(bed: &Bed) {
     bed.fleet
         .kubectl("hub", "delete addonrepository charts --timeout=30s");
     eventually("its charts go with it", || {

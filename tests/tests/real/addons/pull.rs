@@ -44,7 +44,7 @@ fn told(bed: &Bed) -> Option<String> {
     config?["data"]["value"].as_str().map(str::to_owned)
 }
 
-pub fn an_agent_gets_it_too(bed: &Bed) {
+pub fn addon_reaches_a_cluster_with_an_agent(bed: &Bed) {
     let agents = Agents::start(&bed.fleet);
     bed.apply(CLUSTER);
     eventually("the agent has joined", || {

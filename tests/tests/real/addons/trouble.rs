@@ -53,7 +53,7 @@ pub fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
     bed.restart();
 }
 
-pub fn bad_values_leave_what_runs(bed: &Bed) {
+pub fn invalid_values_leave_the_running_version_in_place(bed: &Bed) {
     let picky = |value: &str| {
         let values = format!("  values: {{value: {value}}}");
         addon("picky", "picky", "1.0.0", &values)
@@ -106,7 +106,7 @@ pub fn bad_values_leave_what_runs(bed: &Bed) {
 }
 
 /// The placed objects keep running without Helm.
-pub fn without_helm_it_says_so(bed: &mut Bed) {
+pub fn missing_helm_error_names_the_flag(bed: &mut Bed) {
     bed.apply(&addon("picky", "picky", "1.0.0", "  values: {value: one}"));
     bed.ready("picky");
     bed.fleet.kill_hub();

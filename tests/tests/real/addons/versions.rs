@@ -45,7 +45,7 @@ const POLICIES: [(&str, &str, &str); 3] = [
     ("pinned", "1.0.0", "  updatePolicy: Automatic"),
 ];
 
-pub fn policies_decide_about_newer_versions(bed: &Bed) {
+pub fn update_policy_controls_upgrades_to_newer_chart_versions(bed: &Bed) {
     for (name, range, more) in POLICIES {
         bed.apply(&addon(name, "small", range, more));
     }
@@ -77,10 +77,10 @@ pub fn policies_decide_about_newer_versions(bed: &Bed) {
         assert!(runs(bed, name, "1.0.0 one"), "{name}");
     }
     assert_eq!(bed.trace("manual"), before);
-    asked_for_it_is_rolled_out(bed);
+    manual_policy_upgrades_only_on_request(bed);
 }
 
-fn asked_for_it_is_rolled_out(bed: &Bed) {
+fn manual_policy_upgrades_only_on_request(bed: &Bed) {
     bed.apply(&addon("manual", "small", "~1.1.0", ""));
     eventually("it is asked for", || runs(bed, "manual", "1.1.0 two"));
     bed.ready("manual");
@@ -113,7 +113,7 @@ fn asked_for_it_is_rolled_out(bed: &Bed) {
     }
 }
 
-pub fn random_values_roll_nothing_by_themselves(bed: &mut Bed) {
+pub fn chart_with_random_values_causes_no_spurious_rollout(bed: &mut Bed) {
     bed.apply(&addon("random", "random", "1.0.0", ""));
     bed.ready("random");
     let key = |bed: &Bed| bed.everywhere("secret random -n random", "{.data.key}");

@@ -14,7 +14,7 @@ fn binding(fleet: &Fleet) -> String {
 }
 
 /// Each row has a user, a command, its input, and the expected error.
-pub fn attacks_are_refused(fleet: &Fleet) {
+pub fn guard_rails_reject_tenant_attacks(fleet: &Fleet) {
     let binding = binding(fleet);
     let at = |text: &str| text.replace("BINDING", &binding);
     let planted = SECRET.replace("NAME", "planted").replace("NS", "shop");
@@ -241,7 +241,7 @@ fn ask(fleet: &Fleet, who: &str, what: &str, input: &str) -> Result<String, Stri
 }
 
 /// Routine requests of users and of the control plane. They are sent as dry runs.
-pub fn everyday_requests_stay_allowed(fleet: &Fleet) {
+pub fn guard_rails_allow_routine_requests(fleet: &Fleet) {
     fleet.apply(
         "hub",
         "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent}, \
@@ -309,7 +309,7 @@ pub fn everyday_requests_stay_allowed(fleet: &Fleet) {
 }
 
 /// Guard rails that are installed later must not block the cleanup of existing objects.
-pub fn what_was_planted_before_can_go(fleet: &Fleet) {
+pub fn secret_planted_before_the_guard_rails_can_be_deleted(fleet: &Fleet) {
     let secret = "secret windlass-cluster-evil -n shop";
     for what in [
         format!("label {secret} a=b"),
@@ -321,7 +321,7 @@ pub fn what_was_planted_before_can_go(fleet: &Fleet) {
 }
 
 /// The guard rails don't block the hub's account: a change rolls out, and removal works.
-pub fn the_fleet_still_works(fleet: &Fleet) {
+pub fn rollout_and_removal_work_with_guard_rails(fleet: &Fleet) {
     fleet.apply("hub", &SETTING.replace("a: '1'", "a: '2'"));
     eventually("a change is rolled out", || {
         fleet.get("member-1", "cm settings -n shop", "{.data.a}") == "2"

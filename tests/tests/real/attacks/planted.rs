@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 /// A tenant who may write snapshots and bindings tries to deliver objects of another namespace, cluster-scoped objects,
 /// and RBAC objects.
-pub fn snapshots_carry_nothing_outside(fleet: &Fleet) {
+pub fn forged_snapshots_cannot_place_objects_outside_their_namespace(fleet: &Fleet) {
     let as_tenant = |manifest: &serde_json::Value| {
         let manifest = manifest.to_string();
         fleet

@@ -48,7 +48,7 @@ pub fn arrives(fleet: &Fleet, word: &str) {
 }
 
 /// Stopping the hub simulates the moment before it sees a change.
-pub fn only_the_applied_version_counts(fleet: &mut Fleet) {
+pub fn wait_succeeds_only_for_the_latest_applied_version(fleet: &mut Fleet) {
     let apply = "cd $REPO/docs/examples; kubectl apply -f app.yaml -f placement.yaml";
     expect(fleet, WAIT, 1, "does not exist");
     expect(fleet, apply, 0, "io/web created");

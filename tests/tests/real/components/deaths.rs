@@ -16,7 +16,10 @@ use super::thing::controller;
 const MANY: usize = 150;
 
 pub fn all() -> Vec<Case> {
-    cases![deaths_orphan_nothing, what_could_not_be_made_is_known,]
+    cases![
+        operator_crashes_orphan_no_objects,
+        rejected_object_stays_in_the_inventory_across_a_crash,
+    ]
 }
 
 /// An operator that can be killed, which aborts its tasks.
@@ -77,7 +80,7 @@ async fn there(bed: &Bed, namespace: &str) -> (usize, bool) {
     (objects.len(), all_known)
 }
 
-async fn deaths_orphan_nothing(bed: &Bed) {
+async fn operator_crashes_orphan_no_objects(bed: &Bed) {
     let namespace = "deaths";
     bed.namespace(namespace).await;
     let spec = |copies: usize| thing(namespace).with(json!({"spec": {"copies": copies}}));
@@ -115,7 +118,7 @@ async fn deaths_orphan_nothing(bed: &Bed) {
     assert!(cut > 0, "no death came in the middle");
 }
 
-async fn what_could_not_be_made_is_known(bed: &Bed) {
+async fn rejected_object_stays_in_the_inventory_across_a_crash(bed: &Bed) {
     let namespace = "refusals";
     bed.namespace(namespace).await;
     let first = Mortal::of(bed, namespace);

@@ -8,16 +8,16 @@ use super::thing::asked;
 
 pub fn all() -> Vec<Case> {
     cases![
-        a_kind_in_use_blocks,
-        what_instances_have_made_blocks_nothing,
-        a_kind_that_stays_blocks_nothing,
-        a_kind_that_it_says_it_provides,
-        a_finalizer_of_others_blocks,
-        references_that_are_missing,
-        hooks_run_and_stop,
-        a_namespace_with_foreign_things_stays,
-        what_others_have_made_anew_is_let_go,
-        one_that_never_began,
+        crd_with_foreign_instances_blocks_deletion,
+        children_of_own_instances_do_not_block_deletion,
+        instances_of_an_orphaned_crd_do_not_block_deletion,
+        instances_of_a_declared_managed_type_block_deletion,
+        foreign_finalizer_blocks_deletion,
+        missing_reference_blocks_deletion_only_if_it_is_required,
+        failing_delete_hooks_pause_the_deletion,
+        namespace_with_foreign_objects_is_not_deleted,
+        deletion_skips_an_object_taken_over_by_another_owner,
+        component_that_never_applied_anything_is_deleted_immediately,
     ]
 }
 
@@ -34,7 +34,7 @@ fn definition(group: &str) -> At {
     )
 }
 
-async fn a_kind_in_use_blocks(bed: &Bed) {
+async fn crd_with_foreign_instances_blocks_deletion(bed: &Bed) {
     let objects = json!([
         crd("used.example.com", "novels", "Novel"),
         config_map("used").with(json!({}))
@@ -65,7 +65,7 @@ async fn a_kind_in_use_blocks(bed: &Bed) {
     );
 }
 
-async fn what_instances_have_made_blocks_nothing(bed: &Bed) {
+async fn children_of_own_instances_do_not_block_deletion(bed: &Bed) {
     let parent = novel("child.example.com/v1", "parent");
     let objects = json!([
         crd("child.example.com", "novels", "Novel"),
@@ -87,7 +87,7 @@ async fn what_instances_have_made_blocks_nothing(bed: &Bed) {
     );
 }
 
-async fn a_kind_that_stays_blocks_nothing(bed: &Bed) {
+async fn instances_of_an_orphaned_crd_do_not_block_deletion(bed: &Bed) {
     let mut kind = crd("stays.example.com", "novels", "Novel");
     kind["metadata"]["annotations"] =
         json!({"things.parts.example.com/delete-policy": "orphan-on-delete"});
@@ -100,7 +100,7 @@ async fn a_kind_that_stays_blocks_nothing(bed: &Bed) {
     assert!(bed.get(&foreign).await.is_some());
 }
 
-async fn a_kind_that_it_says_it_provides(bed: &Bed) {
+async fn instances_of_a_declared_managed_type_block_deletion(bed: &Bed) {
     bed.put(crd("parts.example.com", "tools", "Tool")).await;
     let tool = At("parts.example.com/v1", "Tool", WORK.into(), "hammer".into());
     bed.until("tools are served", || async {
@@ -121,7 +121,7 @@ async fn a_kind_that_it_says_it_provides(bed: &Bed) {
     bed.gone(&thing("provides")).await;
 }
 
-async fn a_finalizer_of_others_blocks(bed: &Bed) {
+async fn foreign_finalizer_blocks_deletion(bed: &Bed) {
     bed.thing(
         "foreign",
         json!({"objects": [config_map("foreign").with(json!({}))]}),
@@ -152,7 +152,7 @@ async fn a_finalizer_of_others_blocks(bed: &Bed) {
     assert_eq!(bed.get(&config_map("foreign")).await, None);
 }
 
-async fn references_that_are_missing(bed: &Bed) {
+async fn missing_reference_blocks_deletion_only_if_it_is_required(bed: &Bed) {
     let (must, may) = (config_map("must"), config_map("may"));
     for at in [&must, &may] {
         bed.put(at.with(json!({"data": {"a": "1"}}))).await;
@@ -193,7 +193,7 @@ async fn references_that_are_missing(bed: &Bed) {
     assert_eq!(bed.get(&config_map("lacks-made")).await, None);
 }
 
-async fn hooks_run_and_stop(bed: &Bed) {
+async fn failing_delete_hooks_pause_the_deletion(bed: &Bed) {
     let spec =
         |stops: &str| json!({"objects": [config_map("ends").with(json!({}))], "stopsAt": stops});
     bed.thing("ends", spec("PreDelete")).await;
@@ -217,7 +217,7 @@ async fn hooks_run_and_stop(bed: &Bed) {
     assert_eq!(asked("ends").last().map(String::as_str), Some("PostDelete"));
 }
 
-async fn a_namespace_with_foreign_things_stays(bed: &Bed) {
+async fn namespace_with_foreign_objects_is_not_deleted(bed: &Bed) {
     let home = At("v1", "Namespace", String::new(), "home".into());
     let at = |name: &str| At("v1", "ConfigMap", "home".into(), name.into());
     bed.thing(
@@ -244,7 +244,7 @@ async fn a_namespace_with_foreign_things_stays(bed: &Bed) {
     bed.gone(&home).await;
 }
 
-async fn what_others_have_made_anew_is_let_go(bed: &Bed) {
+async fn deletion_skips_an_object_taken_over_by_another_owner(bed: &Bed) {
     let at = config_map("anew-theirs");
     bed.thing("lost", json!({"objects": [at.with(json!({}))]}))
         .await;
@@ -263,7 +263,7 @@ async fn what_others_have_made_anew_is_let_go(bed: &Bed) {
     }
 }
 
-async fn one_that_never_began(bed: &Bed) {
+async fn component_that_never_applied_anything_is_deleted_immediately(bed: &Bed) {
     // The component has no finalizer yet, so its deletion doesn't wait.
     bed.thing("never", json!({"config": {"name": "nowhere", "key": "a"}}))
         .await;
@@ -274,7 +274,7 @@ async fn one_that_never_began(bed: &Bed) {
 
 /// The controller can't tell whether an unavailable API is in use. Such an API also blocks the deletion of namespaces,
 /// so this case runs alone.
-pub async fn an_api_without_a_server(bed: &Bed) {
+pub async fn unavailable_api_service_blocks_deletion(bed: &Bed) {
     let served = At(
         "apiregistration.k8s.io/v1",
         "APIService",

@@ -7,12 +7,12 @@ use super::bed::{At, Bed, WORK, config_map, crd, message, part};
 
 pub fn all() -> Vec<Case> {
     cases![
-        objects_that_mean_nothing,
-        a_kind_that_comes_later,
-        too_much,
-        a_spec_that_is_none,
-        code_that_panics,
-        what_the_server_refuses_quotes_no_secret,
+        invalid_objects_are_reported_and_existing_ones_stay,
+        unknown_kind_is_retried_until_its_crd_is_installed,
+        too_many_references_or_objects_are_rejected,
+        unreadable_spec_is_reported_without_blocking_other_components,
+        generator_panic_is_reported_and_the_controller_survives,
+        api_server_errors_do_not_quote_secret_values,
     ]
 }
 
@@ -20,7 +20,7 @@ fn bare(kind: &str, metadata: &Value) -> Value {
     json!({"apiVersion": "v1", "kind": kind, "metadata": metadata})
 }
 
-async fn objects_that_mean_nothing(bed: &Bed) {
+async fn invalid_objects_are_reported_and_existing_ones_stay(bed: &Bed) {
     let good = config_map("bad-good").with(json!({}));
     bed.thing("bad", json!({"objects": [good]})).await;
     bed.ready("bad").await;
@@ -110,7 +110,7 @@ async fn objects_that_mean_nothing(bed: &Bed) {
     assert_eq!(status["inventory"].as_array().unwrap().len(), 1);
 }
 
-async fn a_kind_that_comes_later(bed: &Bed) {
+async fn unknown_kind_is_retried_until_its_crd_is_installed(bed: &Bed) {
     let novel = At("late.example.com/v1", "Novel", WORK.into(), "a".into());
     bed.thing(
         "unknown",
@@ -124,7 +124,7 @@ async fn a_kind_that_comes_later(bed: &Bed) {
     bed.ready("unknown").await;
 }
 
-async fn too_much(bed: &Bed) {
+async fn too_many_references_or_objects_are_rejected(bed: &Bed) {
     let many: Vec<Value> = (0..1001)
         .map(|n| json!({"name": format!("c{n}")}))
         .collect();
@@ -166,7 +166,7 @@ async fn too_much(bed: &Bed) {
     bed.ready("huge").await;
 }
 
-async fn a_spec_that_is_none(bed: &Bed) {
+async fn unreadable_spec_is_reported_without_blocking_other_components(bed: &Bed) {
     // The schema accepts this spec, but the operator can't decode it.
     bed.thing("unread", json!({"timeoutMs": "soon"})).await;
     bed.thing(
@@ -192,7 +192,7 @@ async fn a_spec_that_is_none(bed: &Bed) {
     bed.ready("unread").await;
 }
 
-async fn code_that_panics(bed: &Bed) {
+async fn generator_panic_is_reported_and_the_controller_survives(bed: &Bed) {
     // More panics than the controller has workers.
     for n in 0..10 {
         bed.thing(
@@ -213,7 +213,7 @@ async fn code_that_panics(bed: &Bed) {
     bed.ready("panics-0").await;
 }
 
-async fn what_the_server_refuses_quotes_no_secret(bed: &Bed) {
+async fn api_server_errors_do_not_quote_secret_values(bed: &Bed) {
     let secret = At("v1", "Secret", WORK.into(), "quoted".into());
     bed.put(secret.with(json!({"stringData": {"password": "s3cr3t with spaces"}})))
         .await;

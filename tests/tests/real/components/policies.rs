@@ -7,20 +7,20 @@ use super::bed::{At, Bed, WORK, config_map, message, thing};
 
 pub fn all() -> Vec<Case> {
     cases![
-        adoption,
-        drift_is_put_right,
-        what_changes_with_the_component,
-        what_is_applied_once,
-        update,
-        recreate,
-        what_becomes_of_objects,
-        missing_namespaces,
-        the_reapply_interval,
-        a_reapply_in_every_reconcile,
-        what_can_not_be_replaced_is_reapplied,
-        what_the_cluster_keeps_there_stays,
-        a_claim_that_is_bound,
-        nobodys_object_is_not_taken_down,
+        adoption_policy_controls_which_objects_are_taken_over,
+        edited_or_deleted_objects_are_restored,
+        reconcile_policy_controls_reapply_on_component_changes,
+        reconcile_policy_once_never_updates_the_object,
+        update_policy_controls_which_foreign_fields_survive,
+        recreate_policy_replaces_only_on_manifest_changes,
+        delete_policy_controls_which_objects_are_orphaned,
+        missing_namespaces_are_created_unless_disabled,
+        object_is_reapplied_after_the_reapply_interval,
+        component_becomes_ready_despite_reapplying_in_every_reconcile,
+        job_with_immutable_fields_is_reapplied_without_errors,
+        reapplying_a_deployment_keeps_the_component_ready,
+        updating_a_bound_pvc_keeps_its_volume_name,
+        recreate_policy_never_deletes_an_unowned_object,
     ]
 }
 
@@ -34,7 +34,7 @@ async fn owner(bed: &Bed, at: &At) -> String {
         .unwrap_or_default()
 }
 
-async fn adoption(bed: &Bed) {
+async fn adoption_policy_controls_which_objects_are_taken_over(bed: &Bed) {
     let at = |name: &str| config_map(name);
     let data = json!({"data": {"a": "user"}});
     // These objects belong to another component.
@@ -119,7 +119,7 @@ async fn adoption(bed: &Bed) {
     );
 }
 
-async fn drift_is_put_right(bed: &Bed) {
+async fn edited_or_deleted_objects_are_restored(bed: &Bed) {
     let at = config_map("drift");
     bed.thing(
         "drift",
@@ -151,7 +151,7 @@ async fn drift_is_put_right(bed: &Bed) {
     bed.ready("drift").await;
 }
 
-async fn what_changes_with_the_component(bed: &Bed) {
+async fn reconcile_policy_controls_reapply_on_component_changes(bed: &Bed) {
     let (with, alone) = (config_map("with"), config_map("alone"));
     let objects = json!([
         with.treated(
@@ -193,7 +193,7 @@ async fn what_changes_with_the_component(bed: &Bed) {
     assert_eq!(bed.field(&alone, version).await, was_alone);
 }
 
-async fn what_is_applied_once(bed: &Bed) {
+async fn reconcile_policy_once_never_updates_the_object(bed: &Bed) {
     let at = config_map("once");
     let spec = |value: &str| {
         json!({"objects": [at.treated(&[("reconcile-policy", "once")], json!({"data": {"a": value}}))],
@@ -207,7 +207,7 @@ async fn what_is_applied_once(bed: &Bed) {
     assert_eq!(bed.field(&at, "/data/a").await, "theirs");
 }
 
-async fn update(bed: &Bed) {
+async fn update_policy_controls_which_foreign_fields_survive(bed: &Bed) {
     // Each row has a policy, and the label and data value that must remain of another client's edit.
     for (policy, label, value) in [
         ("replace", Value::Null, Value::Null),
@@ -251,7 +251,7 @@ async fn update(bed: &Bed) {
     assert_eq!(bed.field(&service, "/spec/clusterIP").await, address);
 }
 
-async fn recreate(bed: &Bed) {
+async fn recreate_policy_replaces_only_on_manifest_changes(bed: &Bed) {
     let at = config_map("recreate");
     let spec = |value: &str| {
         json!({"objects": [at.treated(&[("update-policy", "recreate")], json!({"data": {"a": value}, "immutable": true, "metadata": {"annotations": {"note": "ours"}}}))],
@@ -278,7 +278,7 @@ async fn recreate(bed: &Bed) {
     bed.ready("recreate").await;
 }
 
-async fn what_becomes_of_objects(bed: &Bed) {
+async fn delete_policy_controls_which_objects_are_orphaned(bed: &Bed) {
     // Each row has a policy, whether the object stays when it is removed from the component, and whether it stays when
     // the component is deleted.
     let rows = [
@@ -323,7 +323,7 @@ async fn what_becomes_of_objects(bed: &Bed) {
     check("end", |row| row.2).await;
 }
 
-async fn missing_namespaces(bed: &Bed) {
+async fn missing_namespaces_are_created_unless_disabled(bed: &Bed) {
     let namespace = |name: &str| At("v1", "Namespace", String::new(), name.into());
     let at = |name: &str| At("v1", "ConfigMap", name.into(), "a".into());
     bed.thing(
@@ -377,7 +377,7 @@ async fn missing_namespaces(bed: &Bed) {
 }
 
 /// The first server-side apply after a create changes the field managers, and with them the resourceVersion.
-async fn the_reapply_interval(bed: &Bed) {
+async fn object_is_reapplied_after_the_reapply_interval(bed: &Bed) {
     const LONG_AGO: &str = "2020-01-01T00:00:00Z";
     let object = config_map("again").treated(
         &[("reapply-interval", "24h"), ("update-policy", "ssa-merge")],
@@ -405,7 +405,7 @@ async fn the_reapply_interval(bed: &Bed) {
 }
 
 /// This happens whenever reconciles are further apart than the reapply interval.
-async fn a_reapply_in_every_reconcile(bed: &Bed) {
+async fn component_becomes_ready_despite_reapplying_in_every_reconcile(bed: &Bed) {
     let object = config_map("always").treated(
         &[("update-policy", "ssa-merge")],
         json!({"data": {"a": "1"}}),
@@ -435,7 +435,7 @@ async fn was_processing_once(bed: &Bed, name: &str) {
     assert_eq!(worked.count(), 1, "{name}: {history:?}");
 }
 
-async fn what_can_not_be_replaced_is_reapplied(bed: &Bed) {
+async fn job_with_immutable_fields_is_reapplied_without_errors(bed: &Bed) {
     let at = At("batch/v1", "Job", WORK.into(), "task".into());
     let spec = json!({"suspend": true, "template": {"spec": {"restartPolicy": "Never",
         "containers": [{"name": "a", "image": "a"}]}}});
@@ -464,7 +464,7 @@ async fn what_can_not_be_replaced_is_reapplied(bed: &Bed) {
 }
 
 /// The Deployment controller keeps a revision in an annotation. Removing it would make the Deployment progress again.
-async fn what_the_cluster_keeps_there_stays(bed: &Bed) {
+async fn reapplying_a_deployment_keeps_the_component_ready(bed: &Bed) {
     let at = At("apps/v1", "Deployment", WORK.into(), "served".into());
     let labels = json!({"app": "served"});
     let spec = json!({"replicas": 1, "selector": {"matchLabels": labels}, "template": {
@@ -492,7 +492,7 @@ async fn what_the_cluster_keeps_there_stays(bed: &Bed) {
 }
 
 /// A bound claim has its volume's name in its spec, and that field is immutable.
-async fn a_claim_that_is_bound(bed: &Bed) {
+async fn updating_a_bound_pvc_keeps_its_volume_name(bed: &Bed) {
     let volume = At("v1", "PersistentVolume", String::new(), "a-disk".to_owned());
     let size = json!({"storage": "1Gi"});
     bed.put(volume.with(
@@ -516,7 +516,7 @@ async fn a_claim_that_is_bound(bed: &Bed) {
 }
 
 /// The update policy `recreate` applies only to the component's own objects.
-async fn nobodys_object_is_not_taken_down(bed: &Bed) {
+async fn recreate_policy_never_deletes_an_unowned_object(bed: &Bed) {
     let at = config_map("immutable");
     bed.put(at.with(json!({"data": {"a": "theirs"}, "immutable": true})))
         .await;

@@ -12,20 +12,20 @@ use super::thing::asked;
 
 pub fn all() -> Vec<Case> {
     cases![
-        from_first_seen_to_ready,
-        what_is_missing_is_waited_for,
-        a_watch_ends_the_wait_before_the_next_retry,
-        an_own_reference_is_waited_for,
-        another_digest_starts_anew,
-        a_timeout_and_its_end,
-        a_timeout_between_two_tries,
-        errors_of_a_generator,
-        a_suspended_one,
-        events_tell_of_transitions,
+        new_component_goes_from_pending_through_processing_to_ready,
+        component_waits_for_missing_config_maps_and_secrets,
+        changed_reference_triggers_a_reconcile_before_the_next_retry,
+        component_waits_for_a_custom_reference_type,
+        changed_digest_restarts_processing,
+        timeout_is_reported_and_clears_once_objects_are_ready,
+        timeout_is_reported_before_the_next_retry,
+        generator_and_hook_errors_are_reported_and_retried,
+        suspended_component_applies_nothing,
+        each_state_transition_emits_one_event,
     ]
 }
 
-async fn from_first_seen_to_ready(bed: &Bed) {
+async fn new_component_goes_from_pending_through_processing_to_ready(bed: &Bed) {
     let at = config_map("first");
     bed.thing(
         "first",
@@ -73,7 +73,7 @@ async fn from_first_seen_to_ready(bed: &Bed) {
     bed.gone(&thing("ticks")).await;
 }
 
-async fn what_is_missing_is_waited_for(bed: &Bed) {
+async fn component_waits_for_missing_config_maps_and_secrets(bed: &Bed) {
     let (config, secret) = (
         config_map("waits-config"),
         At("v1", "Secret", WORK.into(), "waits-secret".into()),
@@ -131,7 +131,7 @@ async fn says(bed: &Bed, name: &str, words: &str) {
 
 /// No retry comes sooner than [`MISSING_AGAIN`], so one round that is faster proves the watch. A slow round proves
 /// nothing on a busy machine, so another one follows.
-async fn a_watch_ends_the_wait_before_the_next_retry(bed: &Bed) {
+async fn changed_reference_triggers_a_reconcile_before_the_next_retry(bed: &Bed) {
     for (kind, field, data) in [
         ("ConfigMap", "config", "data"),
         ("Secret", "secret", "stringData"),
@@ -154,7 +154,7 @@ async fn a_watch_ends_the_wait_before_the_next_retry(bed: &Bed) {
     }
 }
 
-async fn an_own_reference_is_waited_for(bed: &Bed) {
+async fn component_waits_for_a_custom_reference_type(bed: &Bed) {
     let lease = At("coordination.k8s.io/v1", "Lease", WORK.into(), "own".into());
     let object = config_map("own-made").with(json!({"data": {"a": "$(holder)"}}));
     bed.thing("own", json!({"objects": [object], "holder": {"lease": ""}, "requeueMs": 300, "timeoutMs": 60_000})).await;
@@ -170,7 +170,7 @@ async fn an_own_reference_is_waited_for(bed: &Bed) {
     assert_eq!(status["revision"], 2);
 }
 
-async fn another_digest_starts_anew(bed: &Bed) {
+async fn changed_digest_restarts_processing(bed: &Bed) {
     let secret = At("v1", "Secret", WORK.into(), "anew-secret".into());
     bed.put(secret.with(json!({"stringData": {"password": "s3cr3t-1"}})))
         .await;
@@ -224,7 +224,7 @@ async fn another_digest_starts_anew(bed: &Bed) {
         .await;
 }
 
-async fn a_timeout_and_its_end(bed: &Bed) {
+async fn timeout_is_reported_and_clears_once_objects_are_ready(bed: &Bed) {
     let at = part("late");
     bed.unready_part("late").await;
     bed.thing(
@@ -266,7 +266,7 @@ async fn a_timeout_and_its_end(bed: &Bed) {
     bed.ready("late").await;
 }
 
-async fn a_timeout_between_two_tries(bed: &Bed) {
+async fn timeout_is_reported_before_the_next_retry(bed: &Bed) {
     // The next retry is in ten minutes, but the timeout is reported on time.
     bed.thing(
         "between",
@@ -279,7 +279,7 @@ async fn a_timeout_between_two_tries(bed: &Bed) {
     assert_eq!(condition(&status, "Stalled")["status"], "True");
 }
 
-async fn errors_of_a_generator(bed: &Bed) {
+async fn generator_and_hook_errors_are_reported_and_retried(bed: &Bed) {
     bed.thing(
         "errs",
         json!({"fails": "lasting: the chart has no such value", "timeoutMs": 8000}),
@@ -324,7 +324,7 @@ async fn errors_of_a_generator(bed: &Bed) {
     bed.ready("hooked").await;
 }
 
-async fn a_suspended_one(bed: &Bed) {
+async fn suspended_component_applies_nothing(bed: &Bed) {
     let objects = json!([config_map("still").with(json!({}))]);
     bed.thing(
         "still",
@@ -342,7 +342,7 @@ async fn a_suspended_one(bed: &Bed) {
     bed.ready("still").await;
 }
 
-async fn events_tell_of_transitions(bed: &Bed) {
+async fn each_state_transition_emits_one_event(bed: &Bed) {
     let at = part("told");
     bed.unready_part("told").await;
     bed.thing(

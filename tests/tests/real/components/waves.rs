@@ -7,16 +7,16 @@ use super::bed::{At, Bed, WORK, config_map, crd, message, part, thing};
 
 pub fn all() -> Vec<Case> {
     cases![
-        a_wave_waits_for_the_one_before,
-        a_kind_and_an_instance_of_it,
-        what_others_mount_comes_first,
-        waves_of_deleting,
-        what_is_redundant_goes_last,
-        a_namespace_that_is_let_go_while_its_objects_stay,
+        apply_wave_waits_until_the_previous_wave_is_ready,
+        crd_is_applied_before_and_deleted_after_its_instance,
+        roles_secrets_and_config_maps_are_applied_before_other_kinds,
+        deletion_follows_the_delete_order,
+        obsolete_object_is_pruned_after_new_objects_are_ready,
+        orphaning_a_namespace_keeps_the_objects_in_it_managed,
     ]
 }
 
-async fn a_wave_waits_for_the_one_before(bed: &Bed) {
+async fn apply_wave_waits_until_the_previous_wave_is_ready(bed: &Bed) {
     let (first, second, third) = (config_map("wave-1"), part("wave-2"), config_map("wave-3"));
     let in_wave = |at: &At, wave: &str| at.treated(&[("apply-order", wave)], json!({}));
     let objects = [
@@ -45,7 +45,7 @@ async fn a_wave_waits_for_the_one_before(bed: &Bed) {
     assert!(bed.get(&third).await.is_some());
 }
 
-async fn a_kind_and_an_instance_of_it(bed: &Bed) {
+async fn crd_is_applied_before_and_deleted_after_its_instance(bed: &Bed) {
     let instance = At("new.example.com/v1", "Novel", WORK.into(), "novel".into());
     let kind = crd("new.example.com", "novels", "Novel");
     let objects = json!([instance.with(json!({})), kind]);
@@ -78,7 +78,7 @@ async fn a_kind_and_an_instance_of_it(bed: &Bed) {
     assert_eq!(bed.get(&name).await, None);
 }
 
-async fn what_others_mount_comes_first(bed: &Bed) {
+async fn roles_secrets_and_config_maps_are_applied_before_other_kinds(bed: &Bed) {
     let names = ["Part", "Secret", "ConfigMap", "Role", "ServiceAccount"];
     let at = |kind: &'static str| {
         let version = match kind {
@@ -114,7 +114,7 @@ async fn what_others_mount_comes_first(bed: &Bed) {
     }
 }
 
-async fn waves_of_deleting(bed: &Bed) {
+async fn deletion_follows_the_delete_order(bed: &Bed) {
     let (first, second) = (config_map("goes-1"), config_map("goes-2"));
     let held = json!({"metadata": {"finalizers": ["example.com/hold"]}});
     let objects = [
@@ -145,7 +145,7 @@ async fn waves_of_deleting(bed: &Bed) {
     );
 }
 
-async fn what_is_redundant_goes_last(bed: &Bed) {
+async fn obsolete_object_is_pruned_after_new_objects_are_ready(bed: &Bed) {
     let (old, new) = (config_map("old"), part("new"));
     bed.thing("moves", json!({"objects": [old.with(json!({}))]}))
         .await;
@@ -171,7 +171,7 @@ async fn what_is_redundant_goes_last(bed: &Bed) {
     assert_eq!(status["inventory"].as_array().unwrap().len(), 1);
 }
 
-async fn a_namespace_that_is_let_go_while_its_objects_stay(bed: &Bed) {
+async fn orphaning_a_namespace_keeps_the_objects_in_it_managed(bed: &Bed) {
     let home = At("v1", "Namespace", String::new(), "let-go".into());
     let at = At("v1", "ConfigMap", "let-go".into(), "a".into());
     let orphan = home.treated(&[("delete-policy", "orphan")], json!({}));

@@ -2,7 +2,7 @@
 
 use super::{Bed, hidden_fields, runs};
 
-pub fn foreign_and_oversized_requests_are_refused(bed: &mut Bed) {
+pub fn cross_site_and_oversized_requests_are_rejected(bed: &mut Bed) {
     let http = &bed.local.http;
     runs::create(bed, "guarded", "Initialize");
     bed.open("/runs/guarded").shows("h1", "Initialized");

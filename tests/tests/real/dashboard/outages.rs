@@ -7,7 +7,7 @@ use windlass_tests::eventually;
 
 use super::{Bed, pages};
 
-pub fn a_member_goes_down(bed: &mut Bed) {
+pub fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
     let only = |names: &str| {
         let policy = format!("policy: {{placementType: PickFixed, clusterNames: [{names}]}}");
         bed.fleet.apply("hub", &pages::placement("moved", &policy));
@@ -64,7 +64,7 @@ pub fn lost_connections_are_shown_and_recover(bed: &mut Bed) {
     assert_eq!(browser.eval("window.isSamePage"), true);
 }
 
-pub fn a_stopped_hub_is_shown(bed: &mut Bed) {
+pub fn dashboard_warns_when_no_hub_is_running(bed: &mut Bed) {
     bed.open("/placements");
     bed.hub = None;
     bed.browser.shows("#warnings", "No hub is running");

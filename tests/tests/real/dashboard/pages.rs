@@ -50,7 +50,7 @@ fn has_no_secret(bed: &Bed) {
     );
 }
 
-pub fn the_fleet_is_filtered_and_sorted(bed: &mut Bed) {
+pub fn cluster_list_can_be_filtered_and_sorted(bed: &mut Bed) {
     let browser = bed.open("/");
     browser.shows("main", "3 healthy");
     browser.shows("#c-member-1", "2 16 of 16 64 of 64 GiB");
@@ -68,7 +68,7 @@ pub fn the_fleet_is_filtered_and_sorted(bed: &mut Bed) {
     bed.inspect("selector");
 }
 
-pub fn a_rollout_moves(bed: &mut Bed) {
+pub fn placement_list_shows_rollout_progress_live(bed: &mut Bed) {
     let browser = bed.open("/placements");
     browser.fill("[name=search]", "typed");
     shop(bed, "hello");
@@ -119,7 +119,7 @@ fn reject_bad_greetings(bed: &Bed) {
     });
 }
 
-pub fn a_failure_has_the_clusters_own_words(bed: &mut Bed) {
+pub fn failure_page_shows_the_error_from_the_cluster(bed: &mut Bed) {
     reject_bad_greetings(bed);
     let browser = bed.open("/placements/shop");
     greet(bed, "bad");
@@ -171,7 +171,7 @@ pub fn an_override_rolls_out_without_a_new_version(bed: &mut Bed) {
         .shows("#p-shop", "Ready 3 ready v3 on 3");
 }
 
-pub fn versions_are_compared_without_secrets(bed: &mut Bed) {
+pub fn version_diff_redacts_secret_values(bed: &mut Bed) {
     let browser = bed.open("/placements/shop/versions");
     bed.kubectl(r#"patch secret login -n shop -p {"stringData":{"password":"hunter-2"}}"#);
     browser.shows("#v-4", "3 Compare with v3");
@@ -186,7 +186,7 @@ pub fn versions_are_compared_without_secrets(bed: &mut Bed) {
     bed.inspect("diff");
 }
 
-pub fn an_object_is_compared_with_its_cluster(bed: &mut Bed) {
+pub fn object_page_shows_a_live_diff_against_the_cluster(bed: &mut Bed) {
     let keep_drift = "strategy: {rollingUpdate: {maxUnavailable: 1}, applyStrategy: {whenToApply: IfNotDrifted}}";
     bed.fleet.apply("hub", &placement("shop", keep_drift));
     bed.kubectl("wait --for=condition=Ready crp/shop --timeout=1m");
@@ -211,7 +211,7 @@ pub fn an_object_is_compared_with_its_cluster(bed: &mut Bed) {
     browser.shows("#difference", "matches");
 }
 
-pub fn decisions_and_events_are_listed(bed: &mut Bed) {
+pub fn pages_list_scheduling_decisions_and_events(bed: &mut Bed) {
     let prefer = "[{weight: 30, preference: {labelSelector: {matchLabels: {stage: canary}}}}]";
     let policy = format!(
         "policy: {{placementType: PickN, numberOfClusters: 1, affinity: {{clusterAffinity: \
@@ -230,7 +230,7 @@ pub fn decisions_and_events_are_listed(bed: &mut Bed) {
     bed.inspect("events");
 }
 
-pub fn a_manifest_is_previewed(bed: &mut Bed) {
+pub fn preview_page_shows_the_plan_for_an_edited_manifest(bed: &mut Bed) {
     let browser = bed.open("/placements/cache");
     browser.click("Preview a change");
     browser.shows("h1", "Preview");
@@ -270,7 +270,7 @@ pub fn a_manifest_is_previewed(bed: &mut Bed) {
     }
 }
 
-pub fn addons_have_their_state(bed: &mut Bed) {
+pub fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
     let (helm, web) = (Helm::new("dashboard"), Web::start());
     let template = "{apiVersion: v1, kind: ConfigMap, metadata: {name: agent}}";
     let chart = Chart::new("agent", "1.0.0")
@@ -310,7 +310,7 @@ pub fn addons_have_their_state(bed: &mut Bed) {
     bed.inspect("addons");
 }
 
-pub fn the_keyboard_is_enough(bed: &mut Bed) {
+pub fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
     let browser = bed.open("/placements?search=shop");
     // The first stop skips the header. Then come two fields, their button, the table and its first link.
     browser.press(&[TAB, ENTER, TAB, TAB, TAB, TAB, TAB, ENTER]);

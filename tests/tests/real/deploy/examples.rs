@@ -42,7 +42,7 @@ pub(super) fn an_addon_creates_its_namespace(fleet: &Fleet) {
 }
 
 /// Argo CD would wait for a Deployment on the hub before it applies the next wave.
-pub(super) fn sync_waves_have_no_workload_on_the_hub(fleet: &Fleet) {
+pub(super) fn sync_waves_example_creates_no_workload_on_the_hub(fleet: &Fleet) {
     fleet.apply("hub", &example("sync-waves"));
     wait_until_ready(fleet, "crp cart");
     let deployments = |plane| fleet.get(plane, "deploy -n cart", "{.items[*].metadata.name}");

@@ -9,7 +9,7 @@ use super::Overlay;
 pub(super) fn tests() -> Group {
     scenarios! {
         no_write_right_has_a_wildcard,
-        monitoring_is_an_option,
+        monitoring_approvers_and_guard_rails_are_optional,
     }
     .build()
 }
@@ -73,7 +73,7 @@ fn no_write_right_has_a_wildcard() {
     }
 }
 
-fn monitoring_is_an_option() {
+fn monitoring_approvers_and_guard_rails_are_optional() {
     let kinds = |text: &str| -> Vec<String> {
         let overlay = Overlay::new("monitoring", text);
         kustomize(&overlay.0)

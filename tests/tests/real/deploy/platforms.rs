@@ -30,11 +30,13 @@ const BEFORE: &str = "
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;
-        pods_run_in_older_namespaces_and_in_those_of_the_platform,
-        controllers_do_their_work_in_fleet_system,
-        the_hub_creates_only_ordinary_namespaces,
-        an_upgrade_keeps_the_older_namespaces_and_adds_prefixes after [pods_run_in_older_namespaces_and_in_those_of_the_platform],
-        a_takeover_blocks_only_placed_workloads,
+        guard_rails_allow_pods_in_existing_and_platform_namespaces,
+        guard_rails_allow_platform_controllers_in_fleet_system,
+        hub_account_cannot_create_reserved_namespaces,
+        upgrade_keeps_existing_namespaces_exempt_and_adds_prefixes after [
+            guard_rails_allow_pods_in_existing_and_platform_namespaces,
+        ],
+        kubefleet_takeover_blocks_pods_only_in_placed_namespaces,
     }
     .build()
 }
@@ -79,7 +81,7 @@ fn runs_pods(fleet: &Fleet, namespace: &str) -> bool {
     admits(fleet, &request, &pod("a", &json!({})))
 }
 
-fn pods_run_in_older_namespaces_and_in_those_of_the_platform(fleet: &Fleet) {
+fn guard_rails_allow_pods_in_existing_and_platform_namespaces(fleet: &Fleet) {
     for (namespace, expected) in [
         ("argocd", true),
         ("billing", true),
@@ -116,7 +118,7 @@ fn apply_chart(fleet: &Fleet, values: &str) {
         .unwrap();
 }
 
-fn an_upgrade_keeps_the_older_namespaces_and_adds_prefixes(fleet: &Fleet) {
+fn upgrade_keeps_existing_namespaces_exempt_and_adds_prefixes(fleet: &Fleet) {
     apply_chart(fleet, "guardRails: {workloadNamespaces: [tools, 'team-*']}");
     eventually("the prefix is exempt", || runs_pods(fleet, "team-a"));
     for (namespace, expected) in [("tools", true), ("billing", true), ("tools-2", false)] {
@@ -139,7 +141,7 @@ Namespaced | {group: '', version: v1, kind: Secret} | true
 ";
 
 /// The rows alternate, so each answer shows that the API server has seen the row's placement.
-fn a_takeover_blocks_only_placed_workloads(fleet: &Fleet) {
+fn kubefleet_takeover_blocks_pods_only_in_placed_namespaces(fleet: &Fleet) {
     apply_chart(fleet, "kubefleet: {takeOver: true}");
     for row in PLACEMENTS.trim().lines() {
         let [scope, selectors, expected] = Vec::from_iter(row.split(" | ")).try_into().unwrap();
@@ -187,7 +189,7 @@ NEIGHBOUR | create -f - | {apiVersion: coordination.k8s.io/v1, kind: Lease, meta
 NEIGHBOUR | create secret generic own | - | false
 "#;
 
-fn controllers_do_their_work_in_fleet_system(fleet: &Fleet) {
+fn guard_rails_allow_platform_controllers_in_fleet_system(fleet: &Fleet) {
     let create = "create -f - -n fleet-system";
     assert!(admits(fleet, create, &pod("hub", &json!({}))));
     fleet.kubectl(
@@ -216,7 +218,7 @@ fn controllers_do_their_work_in_fleet_system(fleet: &Fleet) {
     }
 }
 
-fn the_hub_creates_only_ordinary_namespaces(fleet: &Fleet) {
+fn hub_account_cannot_create_reserved_namespaces(fleet: &Fleet) {
     let create = format!("create -f - --dry-run=server --as={ACCOUNT}");
     for (metadata, expected) in [
         ("name: shop", true),

@@ -58,7 +58,7 @@ pub fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
 }
 
 /// `kubectl rollout undo` also restores the hash of the earlier manifest.
-pub fn an_undone_rollout_is_drift(fleet: &Fleet) {
+pub fn kubectl_rollout_undo_counts_as_drift(fleet: &Fleet) {
     let app = App::new(fleet, "undo");
     let ignore = |pointer: &str| {
         let rule = format!("{{group: apps, kind: Deployment, jsonPointers: [{pointer}]}}");
@@ -89,7 +89,7 @@ pub fn an_undone_rollout_is_drift(fleet: &Fleet) {
 }
 
 /// The server replaces target port 0, as a webhook might replace an image. Only a dry run shows that this is no drift.
-pub fn what_the_server_rewrites_is_no_drift(fleet: &Fleet) {
+pub fn fields_rewritten_by_the_server_are_not_drift(fleet: &Fleet) {
     let app = App::new(fleet, "rewritten");
     let spec = json!({"ports": [{"port": 80, "targetPort": 0}]});
     let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s", "namespace": app.name}, "spec": spec});
@@ -109,7 +109,7 @@ pub fn what_the_server_rewrites_is_no_drift(fleet: &Fleet) {
 }
 
 /// An apply replaces the rules of a Role as a whole. The generation of a PriorityClass never changes.
-pub fn subtle_edits_are_noticed(fleet: &Fleet) {
+pub fn edits_of_role_rules_and_priority_classes_are_drift(fleet: &Fleet) {
     let app = App::new(fleet, "subtle");
     let rules = json!({"rules": [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]});
     app.put("hub", "rbac.authorization.k8s.io/v1 Role", "r", rules);
@@ -164,7 +164,7 @@ pub fn subtle_edits_are_noticed(fleet: &Fleet) {
 }
 
 /// First a webhook that is down fails the dry run, and then an immutable ConfigMap rejects it.
-pub fn drift_outlasts_a_failed_dry_run(fleet: &Fleet) {
+pub fn drift_stays_reported_when_a_dry_run_fails(fleet: &Fleet) {
     let app = App::new(fleet, "hooked");
     app.config("hub", "c", &json!({"k": "1"}));
     app.place(KEEP);

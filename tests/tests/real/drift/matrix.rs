@@ -155,7 +155,7 @@ impl Cell {
     }
 }
 
-pub fn the_hub_follows_every_strategy(fleet: &Fleet) {
+pub fn every_apply_strategy_combination_gives_the_expected_status(fleet: &Fleet) {
     let cells = cells();
     let apps: Vec<_> = cells
         .iter()

@@ -89,7 +89,7 @@ pub fn an_existing_app_is_taken_over(fleet: &Fleet) {
 }
 
 /// Clusters with drift still serve, so a broken version must not reach all of them.
-pub fn drifted_clusters_are_updated_in_turn(fleet: &Fleet) {
+pub fn drifted_clusters_are_updated_one_at_a_time(fleet: &Fleet) {
     let wait_for = |field: &str, expected: &str| {
         let path = format!("{{.status.placementStatuses[*].{field}}}");
         eventually(&format!("{field} is {expected}"), || {

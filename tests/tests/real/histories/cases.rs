@@ -69,7 +69,7 @@ fn add(app: App<'_>, object: &str, manager: &str, path: &str, value: &Value) {
     ));
 }
 
-pub fn a_takeover_removes_only_what_is_in_the_way(fleet: &Fleet) {
+pub fn takeover_removes_only_conflicting_fields(fleet: &Fleet) {
     let app = App::new(fleet, "taken");
     let set = |container: Value| {
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "s", "namespace": app.name},
@@ -138,7 +138,7 @@ pub fn a_takeover_removes_only_what_is_in_the_way(fleet: &Fleet) {
     prints(fleet, "windlass diff taken", 0, &[]);
 }
 
-pub fn a_key_that_leaves_string_data_is_removed(fleet: &Fleet) {
+pub fn key_removed_from_string_data_is_removed_from_the_secret(fleet: &Fleet) {
     let app = App::new(fleet, "strings");
     let secret = |name: &str, texts: Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": app.name}, "stringData": texts});
     let on_hub = |texts: Value| {
@@ -172,7 +172,7 @@ pub fn a_key_that_leaves_string_data_is_removed(fleet: &Fleet) {
     }
 }
 
-pub fn controllers_fill_in_placeholders(fleet: &Fleet) {
+pub fn empty_fields_filled_in_by_controllers_are_kept(fleet: &Fleet) {
     let app = App::new(fleet, "filled");
     let role = |name: &str| {
         json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
@@ -278,7 +278,7 @@ pub fn aks_may_add_to_the_selectors_of_webhooks(fleet: &Fleet) {
     });
 }
 
-pub fn a_stamp_is_no_difference(fleet: &Fleet) {
+pub fn annotation_added_on_every_write_is_not_a_difference(fleet: &Fleet) {
     let app = App::new(fleet, "stamped");
     let version = mutating_policies()
         .api_version
@@ -311,7 +311,7 @@ pub fn a_stamp_is_no_difference(fleet: &Fleet) {
     ]);
 }
 
-pub fn ignore_rules_work_or_are_reported(fleet: &Fleet) {
+pub fn ignore_rules_support_wildcards_and_warn_if_unmatched(fleet: &Fleet) {
     let app = App::new(fleet, "ignoring");
     app.deployment("hub", "a", "app:1");
     let rules = "ignoreDifferences: [{group: '*', kind: '*', jsonPointers: ['/spec/template/spec/containers/*/image']},

@@ -106,7 +106,9 @@ async fn serve(kubeconfig: &Path) -> (Arc<Proxy>, String) {
     (proxy, url)
 }
 
-pub(super) fn watches_wait_as_asked_and_resume_without_a_list(Fixture { fleet, .. }: &Fixture) {
+pub(super) fn throttled_watches_honour_retry_after_and_resume_without_relisting(
+    Fixture { fleet, .. }: &Fixture,
+) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let (proxy, url) = runtime.block_on(serve(&fleet.hub_kubeconfig()));
     let path = fleet.kubeconfig("hub-throttled");

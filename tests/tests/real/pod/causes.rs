@@ -26,7 +26,7 @@ struct Fleets {
 }
 
 pub(super) fn tests() -> Group {
-    scenarios! { set_up; the_hub_finds_each_cause, }.build()
+    scenarios! { set_up; hub_reports_the_cause_of_each_pod_failure, }.build()
 }
 
 fn set_up() -> Fleets {
@@ -251,7 +251,7 @@ impl Case {
     }
 }
 
-fn the_hub_finds_each_cause(Fleets { hub, .. }: &Fleets) {
+fn hub_reports_the_cause_of_each_pod_failure(Fleets { hub, .. }: &Fleets) {
     let mut open: Vec<Case> = of_containers().into_iter().chain(of_pods()).collect();
     hub.apply("hub", &open.iter().map(Case::manifests).collect::<String>());
     let path = "{range .items[*].status.conditions[?(@.type==\"WorkloadFailing\")]}{.reason}: {.message}{\"\\n\"}{end}";

@@ -9,7 +9,7 @@ use windlass_tests::{Group, scenarios};
 pub(super) fn tests() -> Group {
     scenarios! {
         podman_runs_the_image,
-        the_krew_manifest_leads_to_the_plugin,
+        krew_manifest_installs_a_working_plugin,
     }
     .build()
 }
@@ -75,7 +75,7 @@ fn podman_runs_the_image() {
 }
 
 /// Does what krew does with the files of `hack/krew`.
-fn the_krew_manifest_leads_to_the_plugin() {
+fn krew_manifest_installs_a_working_plugin() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("krew");
     let manifest =
         std::fs::read_to_string(folder.join("windlass.yaml")).expect("run hack/krew first");

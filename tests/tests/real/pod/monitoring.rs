@@ -91,7 +91,7 @@ fn expressions(value: &Value) -> Vec<String> {
     }
 }
 
-pub fn every_expression_has_data(cluster: &Cluster) {
+pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
     cluster.run(&format!("helm upgrade {CHART} --set monitoring.prometheusConfig=true,monitoring.grafanaDashboard=true"));
     let file = |map: &str, name: &str| {
         let data =

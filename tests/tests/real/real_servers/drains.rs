@@ -49,8 +49,8 @@ rules:
 - {apiGroups: [placement.kubernetes-fleet.io], resources: [clusterresourceplacements], verbs: [get, list]}
 ";
 
-/// A user who may not evict doesn't cordon the cluster either. Then grants the documented rights, and returns the
-/// account's kubeconfig.
+/// Checks that a drain without the right to evict doesn't cordon the cluster either. Then grants the documented rights,
+/// and returns the account's kubeconfig.
 fn without_rights_nothing_is_done(fleet: &Fleet) -> PathBuf {
     fleet.apply("hub", DRAINER);
     let account = fleet.account("drainer");
@@ -84,7 +84,7 @@ fn a_blocked_drain_times_out(fleet: &Fleet, account: &Path) {
     assert!(said.contains("member-3 is cordoned"), "{said}");
 }
 
-pub(super) fn a_drain_says_what_it_leaves_and_goes_on_where_it_stopped(fleet: &Fleet) {
+pub(super) fn drain_lists_remaining_placements_and_can_be_resumed(fleet: &Fleet) {
     place(fleet);
     let tolerant = "{placementType: PickAll, tolerations: [{operator: Exists}]}";
     fleet.apply("hub", &app("tolerant", tolerant));
@@ -165,7 +165,7 @@ pub(super) fn a_drain_says_what_it_leaves_and_goes_on_where_it_stopped(fleet: &F
     fleet.kubectl("hub", "delete rp rp -n own");
 }
 
-pub(super) fn a_cluster_is_drained_as_the_page_says(fleet: &Fleet) {
+pub(super) fn documented_commands_drain_a_cluster(fleet: &Fleet) {
     let mut said = String::new();
     for command in commands("drain-a-cluster.md") {
         said.push_str(&run(fleet, &command));

@@ -9,24 +9,27 @@ use super::bed::{
 
 pub(super) fn tests() -> Group {
     scenarios! { || Bed::up("runtimes-care", "600");
-        drift_is_put_right,
-        what_is_no_longer_asked_for_goes,
-        a_selector_that_can_not_be_changed,
-        what_a_policy_alters_is_told_of,
-        as_large_as_it_may_be,
-        at_rest_nothing_is_written after [
-            drift_is_put_right,
-            what_is_no_longer_asked_for_goes,
-            a_selector_that_can_not_be_changed,
-            what_a_policy_alters_is_told_of,
-            as_large_as_it_may_be,
+        edited_or_deleted_objects_are_restored,
+        fields_removed_from_the_spec_are_removed_from_the_deployment,
+        deployment_with_another_selector_is_reported,
+        mutation_by_an_admission_policy_is_reported,
+        runtime_with_maximum_name_and_annotations_becomes_ready,
+        idle_operator_writes_nothing after [
+            edited_or_deleted_objects_are_restored,
+            fields_removed_from_the_spec_are_removed_from_the_deployment,
+            deployment_with_another_selector_is_reported,
+            mutation_by_an_admission_policy_is_reported,
+            runtime_with_maximum_name_and_annotations_becomes_ready,
         ],
-        an_api_server_that_is_away_is_no_trouble_of_a_runtime after [at_rest_nothing_is_written],
-        secrets_are_not_read,
-        news_that_can_not_be_told_hold_nothing_up,
+        api_server_outage_does_not_degrade_runtimes after [idle_operator_writes_nothing],
+        operator_never_loads_secret_values,
+        rejected_events_do_not_block_reconciliation,
         the_account_has_no_more_rights_than_it_needs,
-        what_is_made_ends_with_it after [drift_is_put_right, what_is_no_longer_asked_for_goes],
-        one_namespace_alone,
+        deleting_a_runtime_deletes_its_objects after [
+            edited_or_deleted_objects_are_restored,
+            fields_removed_from_the_spec_are_removed_from_the_deployment,
+        ],
+        namespaced_operator_manages_only_its_namespace,
     }
     .build()
 }
@@ -72,7 +75,7 @@ const DRIFT: [(&str, &str, &str, &str); 6] = [
     ),
 ];
 
-fn drift_is_put_right(bed: &Bed) {
+fn edited_or_deleted_objects_are_restored(bed: &Bed) {
     bed.apply("drifting", &json!({}));
     bed.stands("drifting", READY, AVAILABLE);
     for (kind, patch, path, expected) in DRIFT {
@@ -84,7 +87,7 @@ fn drift_is_put_right(bed: &Bed) {
         });
         assert_ne!(bed.get(&what, "{.metadata.resourceVersion}"), version);
     }
-    what_others_add_to_the_pods_goes(bed);
+    additions_to_the_pod_template_are_removed(bed);
     let unowned = r#"{"metadata":{"ownerReferences":null}}"#;
     bed.kubectl(&format!(
         "patch pdb drifting -n {NAMESPACE} --type=merge -p {unowned}"
@@ -103,11 +106,11 @@ fn drift_is_put_right(bed: &Bed) {
         });
     }
     bed.stands("drifting", READY, AVAILABLE);
-    somebody_who_does_not_give_in_is_told_of(bed);
+    repeated_edits_are_reported(bed);
 }
 
 /// While another client keeps changing the Deployment, the Runtime is not ready.
-fn somebody_who_does_not_give_in_is_told_of(bed: &Bed) {
+fn repeated_edits_are_reported(bed: &Bed) {
     let what = format!("deploy drifting -n {NAMESPACE}");
     eventually("it is said that somebody else changes it", || {
         bed.kubectl(&format!("scale {what} --replicas=4"));
@@ -120,7 +123,7 @@ fn somebody_who_does_not_give_in_is_told_of(bed: &Bed) {
 
 /// The operator removes an added container and `hostNetwork`. A label that somebody has added to the Deployment stays,
 /// as long as nothing else is wrong.
-fn what_others_add_to_the_pods_goes(bed: &Bed) {
+fn additions_to_the_pod_template_are_removed(bed: &Bed) {
     let what = format!("deploy drifting -n {NAMESPACE}");
     bed.kubectl(&format!("label {what} theirs=kept"));
     let added = json!({"spec": {"template": {"spec": {"hostNetwork": true,
@@ -152,7 +155,7 @@ fn what_others_add_to_the_pods_goes(bed: &Bed) {
 }
 
 /// This covers fields that the operator set when it created the object.
-fn what_is_no_longer_asked_for_goes(bed: &Bed) {
+fn fields_removed_from_the_spec_are_removed_from_the_deployment(bed: &Bed) {
     let pod = |path: &str| {
         let path = format!("{{.spec.template{path}}}");
         bed.get(&format!("deploy fading -n {NAMESPACE}"), &path)
@@ -178,7 +181,7 @@ fn what_is_no_longer_asked_for_goes(bed: &Bed) {
 }
 
 /// The Deployment looks like the operator's own, but has another selector.
-fn a_selector_that_can_not_be_changed(bed: &Bed) {
+fn deployment_with_another_selector_is_reported(bed: &Bed) {
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": {"name": "old", "namespace": NAMESPACE,
             "labels": {"app.kubernetes.io/managed-by": "windlass-operator"},
@@ -197,7 +200,7 @@ fn a_selector_that_can_not_be_changed(bed: &Bed) {
 }
 
 /// The policy would change every apply. The operator reports that once, and stops writing.
-fn what_a_policy_alters_is_told_of(bed: &Bed) {
+fn mutation_by_an_admission_policy_is_reported(bed: &Bed) {
     let version = windlass_tests::programs::mutating_policies().api_version;
     let version = version.expect("Kubernetes 1.34 or later");
     let policy = json!({"apiVersion": version, "kind": "MutatingAdmissionPolicy", "metadata": {"name": "alters"},
@@ -243,7 +246,7 @@ fn what_a_policy_alters_is_told_of(bed: &Bed) {
     bed.stands("altered", READY, AVAILABLE);
 }
 
-fn as_large_as_it_may_be(bed: &Bed) {
+fn runtime_with_maximum_name_and_annotations_becomes_ready(bed: &Bed) {
     let note = "x".repeat(4096);
     let annotations: serde_json::Map<String, Value> = (0..32)
         .map(|index| (format!("note-{index}"), json!(note)))
@@ -256,7 +259,7 @@ fn as_large_as_it_may_be(bed: &Bed) {
 }
 
 /// Unrelated changes and a restart cause no writes either.
-fn at_rest_nothing_is_written(bed: &mut Bed) {
+fn idle_operator_writes_nothing(bed: &mut Bed) {
     bed.secret("keys", "first");
     let refers = json!({"provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "keys", "key": "token"}},
@@ -298,7 +301,7 @@ fn at_rest_nothing_is_written(bed: &mut Bed) {
 }
 
 /// The outage causes no warning about running Runtimes, and the operator continues afterwards.
-fn an_api_server_that_is_away_is_no_trouble_of_a_runtime(bed: &mut Bed) {
+fn api_server_outage_does_not_degrade_runtimes(bed: &mut Bed) {
     let before = bed.events("quiet").len();
     bed.fleet.control("stop", PLANE);
     let mut operator = bed.operator.take().unwrap();
@@ -333,7 +336,7 @@ fn is_failed_request(line: &str) -> bool {
 }
 
 /// Checks the process's memory and log. The account could read the value, because RBAC has no right for metadata only.
-fn secrets_are_not_read(bed: &Bed) {
+fn operator_never_loads_secret_values(bed: &Bed) {
     const VALUE: &str = "c2VjcmV0LXRoYXQtbm9ib2R5LXJlYWRz";
     bed.secret("hidden", VALUE);
     let refers = json!({"provider": {"type": "openai", "model": "m",
@@ -400,7 +403,7 @@ fn as_operator(bed: &Bed, args: &str) -> Result<String, String> {
         .try_kubectl("member-1-windlass-operator", args, None)
 }
 
-fn news_that_can_not_be_told_hold_nothing_up(bed: &Bed) {
+fn rejected_events_do_not_block_reconciliation(bed: &Bed) {
     bed.take_right("events");
     bed.apply("silent", &json!({}));
     bed.stands("silent", READY, AVAILABLE);
@@ -463,7 +466,7 @@ fn the_account_has_no_more_rights_than_it_needs(bed: &Bed) {
     }
 }
 
-fn what_is_made_ends_with_it(bed: &Bed) {
+fn deleting_a_runtime_deletes_its_objects(bed: &Bed) {
     let finalizers = bed.get(
         &format!("rt drifting -n {NAMESPACE}"),
         "{.metadata.finalizers}",
@@ -494,7 +497,7 @@ fn what_is_made_ends_with_it(bed: &Bed) {
 }
 
 /// An operator with `--namespace`, and with rights only in that namespace.
-fn one_namespace_alone(bed: &mut Bed) {
+fn namespaced_operator_manages_only_its_namespace(bed: &mut Bed) {
     bed.stop();
     bed.kubectl("create namespace team");
     bed.kubectl("create serviceaccount windlass-operator -n team");

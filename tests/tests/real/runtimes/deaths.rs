@@ -7,11 +7,11 @@ use super::bed::{AVAILABLE, Bed, NAMESPACE, PLANE, READY};
 
 pub(super) fn tests() -> Group {
     scenarios! { without_an_operator;
-        it_may_die_at_any_write,
-        it_may_lose_the_answer_to_a_write,
-        the_next_operator_has_nothing_to_write after [
-            it_may_die_at_any_write,
-            it_may_lose_the_answer_to_a_write,
+        runtime_becomes_ready_despite_a_crash_after_every_write,
+        runtime_becomes_ready_despite_lost_write_responses,
+        restarted_operator_writes_nothing after [
+            runtime_becomes_ready_despite_a_crash_after_every_write,
+            runtime_becomes_ready_despite_lost_write_responses,
         ],
     }
     .build()
@@ -23,7 +23,7 @@ fn without_an_operator() -> Bed {
     bed
 }
 
-fn it_may_die_at_any_write(bed: &Bed) {
+fn runtime_becomes_ready_despite_a_crash_after_every_write(bed: &Bed) {
     bed.apply("frail", &first());
     let deaths = until_ready(bed, "frail", "after:1");
     // The test may see the Runtime become ready before it sees the crash after that write.
@@ -34,7 +34,7 @@ fn it_may_die_at_any_write(bed: &Bed) {
     is_as_asked(bed, "frail");
 }
 
-fn it_may_lose_the_answer_to_a_write(bed: &Bed) {
+fn runtime_becomes_ready_despite_lost_write_responses(bed: &Bed) {
     bed.apply("deaf", &first());
     until_ready(bed, "deaf", "lost:1/2");
     bed.apply("deaf", &changed());
@@ -42,7 +42,7 @@ fn it_may_lose_the_answer_to_a_write(bed: &Bed) {
     is_as_asked(bed, "deaf");
 }
 
-fn the_next_operator_has_nothing_to_write(bed: &mut Bed) {
+fn restarted_operator_writes_nothing(bed: &mut Bed) {
     bed.start();
     assert_eq!(
         bed.settled(),

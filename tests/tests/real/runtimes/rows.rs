@@ -11,17 +11,19 @@ use super::bed::{
 pub(super) fn tests() -> Group {
     scenarios! { || Bed::up("runtimes-rows", "12");
         a_runtime_becomes_ready,
-        a_missing_secret_is_named_and_made_up_for,
-        what_runs_goes_on_without_its_secret after [a_missing_secret_is_named_and_made_up_for],
+        missing_secrets_are_reported_until_they_are_created,
+        running_deployment_is_unchanged_while_its_secret_is_missing after [
+            missing_secrets_are_reported_until_they_are_created,
+        ],
         a_foreign_object_is_left_alone,
-        a_deployment_that_goes_is_waited_for after [a_foreign_object_is_left_alone],
-        to_zero_and_back after [a_runtime_becomes_ready],
-        in_the_middle_of_a_rollout_it_is_not_ready after [a_runtime_becomes_ready],
-        pods_that_find_no_node_are_too_late,
-        a_quota_that_allows_no_pods,
-        secrets_that_can_not_be_looked_up after [
+        terminating_deployment_is_recreated_once_it_is_gone after [a_foreign_object_is_left_alone],
+        runtime_scales_to_zero_and_back after [a_runtime_becomes_ready],
+        runtime_is_not_ready_during_a_rollout after [a_runtime_becomes_ready],
+        unschedulable_or_crashing_pods_exceed_the_progress_deadline,
+        exceeded_quota_is_reported_as_a_replica_failure,
+        forbidden_secret_lookup_affects_only_runtimes_with_secrets after [
             a_runtime_becomes_ready,
-            a_missing_secret_is_named_and_made_up_for,
+            missing_secrets_are_reported_until_they_are_created,
         ],
     }
     .build()
@@ -82,7 +84,7 @@ fn a_runtime_becomes_ready(bed: &Bed) {
 }
 
 /// Covers row 3 of the operator's table. Once the Secrets exist, the Runtime becomes ready without an edit.
-fn a_missing_secret_is_named_and_made_up_for(bed: &Bed) {
+fn missing_secrets_are_reported_until_they_are_created(bed: &Bed) {
     let refers = json!({"provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "keys", "key": "token"},
         "secretRefs": [{"name": "more", "key": "token", "env": "MORE"}]}, "imagePullSecrets": [{"name": "pull"}]});
@@ -123,7 +125,7 @@ fn a_missing_secret_is_named_and_made_up_for(bed: &Bed) {
 }
 
 /// Covers row 3 of the operator's table, for a Runtime that already runs.
-fn what_runs_goes_on_without_its_secret(bed: &Bed) {
+fn running_deployment_is_unchanged_while_its_secret_is_missing(bed: &Bed) {
     bed.kubectl(&format!("delete secret keys -n {NAMESPACE}"));
     bed.stands("keyed", SECRET_MISSING, AVAILABLE);
     bed.patch("keyed", &json!({"image": {"tag": "v2"}, "replicas": 3}));
@@ -189,7 +191,7 @@ fn a_foreign_object_is_left_alone(bed: &Bed) {
 }
 
 /// Covers row 5 of the operator's table.
-fn a_deployment_that_goes_is_waited_for(bed: &Bed) {
+fn terminating_deployment_is_recreated_once_it_is_gone(bed: &Bed) {
     let held = r#"{"metadata":{"finalizers":["example.com/held"]}}"#;
     bed.kubectl(&format!(
         "patch deploy taken -n {NAMESPACE} --type=merge -p {held}"
@@ -209,7 +211,7 @@ fn a_deployment_that_goes_is_waited_for(bed: &Bed) {
 }
 
 /// Covers rows 6 and 7 of the operator's table.
-fn to_zero_and_back(bed: &Bed) {
+fn runtime_scales_to_zero_and_back(bed: &Bed) {
     let before = bed.events("plain").len();
     bed.without_controllers(|| {
         bed.patch("plain", &json!({"replicas": 0}));
@@ -233,7 +235,7 @@ fn to_zero_and_back(bed: &Bed) {
 }
 
 /// Covers rows 11 and 8 of the operator's table, while the old Pods stay available.
-fn in_the_middle_of_a_rollout_it_is_not_ready(bed: &Bed) {
+fn runtime_is_not_ready_during_a_rollout(bed: &Bed) {
     let watched = bed.recorder();
     bed.patch("plain", &json!({"podMetadata": crashing()}));
     bed.stands("plain", PROGRESSING, AVAILABLE);
@@ -263,7 +265,7 @@ fn in_the_middle_of_a_rollout_it_is_not_ready(bed: &Bed) {
 }
 
 /// Covers row 8 of the operator's table, without any available Pod.
-fn pods_that_find_no_node_are_too_late(bed: &Bed) {
+fn unschedulable_or_crashing_pods_exceed_the_progress_deadline(bed: &Bed) {
     bed.apply(
         "lost",
         &json!({"scheduling": {"nodeSelector": {"gpu": "none-has-it"}}}),
@@ -290,7 +292,7 @@ fn pods_that_find_no_node_are_too_late(bed: &Bed) {
 }
 
 /// Covers row 9 of the operator's table.
-fn a_quota_that_allows_no_pods(bed: &Bed) {
+fn exceeded_quota_is_reported_as_a_replica_failure(bed: &Bed) {
     bed.kubectl("create namespace full");
     bed.kubectl("create quota none -n full --hard=pods=0");
     eventually("the quota counts", || {
@@ -311,7 +313,7 @@ fn a_quota_that_allows_no_pods(bed: &Bed) {
 }
 
 /// Covers row 2 of the operator's table.
-fn secrets_that_can_not_be_looked_up(bed: &mut Bed) {
+fn forbidden_secret_lookup_affects_only_runtimes_with_secrets(bed: &mut Bed) {
     bed.stop();
     bed.take_right("secrets");
     bed.start();

@@ -16,9 +16,9 @@ const MEMBER: &str = "member-1";
 
 pub fn tests() -> Group {
     let list = scenarios! {
-        the_hub_uses_the_chosen_address_until_another_is_chosen,
+        server_address_persists_until_a_join_overrides_it,
         a_failed_join_removes_only_an_account_that_it_created,
-        a_hub_in_a_pod_can_not_use_a_loopback_address,
+        join_warns_about_loopback_if_the_hub_runs_in_a_pod,
     };
     list.build()
 }
@@ -54,7 +54,7 @@ fn forwarded(fleet: &Fleet) -> String {
     format!("{scheme}://{rest}")
 }
 
-fn the_hub_uses_the_chosen_address_until_another_is_chosen() {
+fn server_address_persists_until_a_join_overrides_it() {
     let mut fleet = fleets::with_crds("address", 1);
     fleet.start_hub();
     let other = forwarded(&fleet);
@@ -113,7 +113,7 @@ fn a_failed_join_removes_only_an_account_that_it_created() {
     assert_eq!((account(), stored(&fleet, MEMBER)), ([true; 4], before));
 }
 
-fn a_hub_in_a_pod_can_not_use_a_loopback_address() {
+fn join_warns_about_loopback_if_the_hub_runs_in_a_pod() {
     let fleet = fleets::with_crds("loopback", 1);
     let warns = || {
         join(&fleet, "--quiet")

@@ -9,10 +9,10 @@ const ALONE: [&str; 1] = ["--leader-elect=false"];
 const MOST_WRITES: usize = 12;
 
 pub fn tests() -> Group {
-    scenarios! { a_cluster_leaves_whenever_the_hub_dies_and_nothing_untrue_is_said }.build()
+    scenarios! { cluster_leaves_cleanly_after_a_hub_crash_at_any_write }.build()
 }
 
-fn a_cluster_leaves_whenever_the_hub_dies_and_nothing_untrue_is_said() {
+fn cluster_leaves_cleanly_after_a_hub_crash_at_any_write() {
     let fleet = fleets::with_crds("dying", 1);
     let walked = (1..=MOST_WRITES)
         .take_while(|number| leaves(&fleet, *number))

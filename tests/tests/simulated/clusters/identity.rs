@@ -9,10 +9,10 @@ const UID: &str = "{.metadata.annotations.windlass\\.dev/cluster-uid}";
 
 pub fn tests() -> Group {
     let list = scenarios! {
-        another_cluster_gets_a_name_only_with_replace,
-        a_dead_cluster_is_replaced,
-        a_cluster_without_a_recorded_uid_is_checked_too,
-        credentials_for_another_cluster_are_not_used,
+        reusing_a_name_for_another_cluster_requires_replace,
+        unreachable_cluster_can_be_replaced,
+        join_checks_identity_even_without_a_recorded_uid,
+        hub_rejects_credentials_that_belong_to_another_cluster,
     };
     list.build()
 }
@@ -82,7 +82,7 @@ fn assert_refused(fleet: &Fleet) {
     assert_eq!(role, "");
 }
 
-fn another_cluster_gets_a_name_only_with_replace() {
+fn reusing_a_name_for_another_cluster_requires_replace() {
     let fleet = set_up("replace");
     assert_refused(&fleet);
     let before = state(&fleet, "member-1");
@@ -106,7 +106,7 @@ fn another_cluster_gets_a_name_only_with_replace() {
     assert_eq!(state(&fleet, "member-1"), before, "the old one keeps it");
 }
 
-fn a_dead_cluster_is_replaced() {
+fn unreachable_cluster_can_be_replaced() {
     let fleet = set_up("replace-dead");
     fleet.kubectl("hub", "label cluster member-1 env=prod");
     fleet.control("stop", "member-1");
@@ -122,7 +122,7 @@ fn a_dead_cluster_is_replaced() {
     });
 }
 
-fn a_cluster_without_a_recorded_uid_is_checked_too() {
+fn join_checks_identity_even_without_a_recorded_uid() {
     let fleet = set_up("replace-unrecorded");
     fleet.kubectl("hub", "annotate cluster member-1 windlass.dev/cluster-uid-");
     assert_refused(&fleet);
@@ -132,7 +132,7 @@ fn a_cluster_without_a_recorded_uid_is_checked_too() {
 }
 
 /// Sets up the state after `join --replace` has crashed between its two writes.
-fn credentials_for_another_cluster_are_not_used() {
+fn hub_rejects_credentials_that_belong_to_another_cluster() {
     let fleet = set_up("replace-half");
     let (secret, other) = (secret_of("member-1"), uid_of(&fleet, "member-2"));
     let mark = format!("annotate {secret} --overwrite windlass.dev/cluster-uid={other}");

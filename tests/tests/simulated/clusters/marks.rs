@@ -11,10 +11,10 @@ const RECORD: &str = "cm windlass-left-member-1 -n fleet-system";
 
 pub fn tests() -> Group {
     let list = scenarios! {
-        a_cluster_comes_back_with_its_labels_and_taints,
-        a_repeated_join_changes_only_what_it_names,
+        rejoining_restores_labels_and_taints,
+        repeated_join_changes_only_the_given_labels_and_taints,
         another_cluster_inherits_labels_only_with_replace,
-        a_cluster_with_an_agent_comes_back_with_its_labels,
+        rejoining_with_the_same_agent_restores_labels,
         a_cluster_leaves_even_if_its_labels_can_not_be_recorded,
     };
     list.build()
@@ -34,7 +34,7 @@ fn set_up(suite: &str, members: usize) -> Fleet {
     fleet
 }
 
-fn a_cluster_comes_back_with_its_labels_and_taints() {
+fn rejoining_restores_labels_and_taints() {
     let fleet = set_up("rejoin", 1);
     fleet.kubectl("hub", "label cluster member-1 zone=a");
     fleet.apply("hub", &format!("{APPS}---{OVERRIDE}"));
@@ -70,7 +70,7 @@ fn a_cluster_comes_back_with_its_labels_and_taints() {
     assert_eq!(marks(&fleet), "prod/b/", "the flags win");
 }
 
-fn a_repeated_join_changes_only_what_it_names() {
+fn repeated_join_changes_only_the_given_labels_and_taints() {
     let fleet = set_up("join-again", 1);
     for (flags, expected) in [
         ("", "prod//gpu"),
@@ -114,7 +114,7 @@ pub(super) fn with_agent(name: &str, user: &str) -> String {
     )
 }
 
-fn a_cluster_with_an_agent_comes_back_with_its_labels() {
+fn rejoining_with_the_same_agent_restores_labels() {
     let fleet = fleets::joined("rejoin-agent", &[]);
     let _agents = Agents::start(&fleet);
     let join = |user: &str| {

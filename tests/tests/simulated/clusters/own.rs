@@ -16,9 +16,9 @@ const UNAWARE: (&str, &str) = ("WINDLASS_HUB_UID", "unaware");
 pub fn tests() -> Group {
     let list = scenarios! {
         the_hub_can_not_join_itself,
-        a_hub_that_has_joined_itself_keeps_its_sources,
-        a_hub_that_was_added_by_hand_keeps_its_sources,
-        a_hub_that_runs_an_agent_keeps_its_sources,
+        hub_joined_to_itself_keeps_its_source_objects,
+        hub_added_manually_as_a_member_keeps_its_source_objects,
+        hub_that_runs_an_agent_keeps_its_source_objects,
     };
     list.build()
 }
@@ -114,7 +114,7 @@ fn assert_edits_stay(fleet: &Fleet) {
     assert_eq!(state(fleet, "hub"), edited);
 }
 
-fn a_hub_that_has_joined_itself_keeps_its_sources() {
+fn hub_joined_to_itself_keeps_its_source_objects() {
     let mut fleet = joined_to_itself("own-joined");
     fleet.start_hub();
     is_reported(&fleet);
@@ -127,7 +127,7 @@ fn a_hub_that_has_joined_itself_keeps_its_sources() {
     });
 }
 
-fn a_hub_that_was_added_by_hand_keeps_its_sources() {
+fn hub_added_manually_as_a_member_keeps_its_source_objects() {
     let mut fleet = joined_to_itself("own-by-hand");
     for what in ["cluster local", &super::secret_of("local")] {
         fleet.kubectl("hub", &format!("annotate {what} windlass.dev/cluster-uid-"));
@@ -138,7 +138,7 @@ fn a_hub_that_was_added_by_hand_keeps_its_sources() {
     assert_sources_stay(&fleet);
 }
 
-fn a_hub_that_runs_an_agent_keeps_its_sources() {
+fn hub_that_runs_an_agent_keeps_its_source_objects() {
     let fleet = fleets::joined("own-agent", &["member-1"]);
     let crd = windlass_api::crd::applied_work().unwrap();
     fleet.apply("hub", &crd.to_string());

@@ -70,7 +70,7 @@ pub fn health(fleet: &Fleet, cluster: &str) -> String {
 const HEALTH: &str = "{.status.conditions[?(@.type==\"ControlPlaneHealthy\")].reason}";
 
 /// Profiles appear once their CRD is installed, are recreated after a deletion, and are not rewritten endlessly.
-pub fn cluster_profiles_are_kept(fleet: &Fleet) {
+pub fn cluster_profiles_are_created_and_kept_up_to_date(fleet: &Fleet) {
     assert!(
         fleet
             .log()

@@ -15,12 +15,12 @@ struct Fixture {
 
 pub fn tests() -> Group {
     let list = scenarios! { set_up;
-        a_renamed_placement_leaves_its_objects_to_the_new_one,
-        a_dropped_object_stays_in_its_work_until_the_version_is_applied,
-        only_the_kept_objects_outlive_a_placement,
+        renamed_placement_hands_its_objects_to_the_new_work,
+        removed_object_stays_until_the_new_version_is_applied,
+        only_objects_annotated_keep_outlive_their_placement,
         an_object_that_moves_into_an_envelope_stays_in_its_work,
-        a_typo_that_is_corrected_before_the_agent_answers_deletes_nothing,
-        a_namespace_waits_for_the_objects_of_another_placement,
+        policy_typo_fixed_before_the_agent_responds_deletes_nothing,
+        namespace_deletion_waits_for_objects_of_another_placement,
     };
     list.build()
 }
@@ -64,7 +64,7 @@ fn was_removed(agents: &Agents, placement: &str) -> bool {
         .contains(&format!("fleet-member-agent-1/{placement}-work"))
 }
 
-fn a_renamed_placement_leaves_its_objects_to_the_new_one(Fixture { agents, fleet }: &Fixture) {
+fn renamed_placement_hands_its_objects_to_the_new_work(Fixture { agents, fleet }: &Fixture) {
     fleet.apply("hub", &(app("old") + &whole("old", "old")));
     applied(fleet, "old");
     fleet.apply("hub", &whole("new", "old"));
@@ -80,9 +80,7 @@ fn a_renamed_placement_leaves_its_objects_to_the_new_one(Fixture { agents, fleet
     assert!(was_removed(agents, "new"));
 }
 
-fn a_dropped_object_stays_in_its_work_until_the_version_is_applied(
-    Fixture { agents, fleet }: &Fixture,
-) {
+fn removed_object_stays_until_the_new_version_is_applied(Fixture { agents, fleet }: &Fixture) {
     fleet.apply("hub", &(app("late") + &whole("late", "late")));
     applied(fleet, "late");
     agents.behave("agent-1", Behaviour::Fails);
@@ -99,7 +97,7 @@ fn a_dropped_object_stays_in_its_work_until_the_version_is_applied(
     });
 }
 
-fn only_the_kept_objects_outlive_a_placement(Fixture { agents, fleet }: &Fixture) {
+fn only_objects_annotated_keep_outlive_their_placement(Fixture { agents, fleet }: &Fixture) {
     let kept = app("kept").replace(
         "name: data,",
         "name: data, annotations: {windlass.dev/keep: 'true'},",
@@ -154,7 +152,7 @@ fn an_object_that_moves_into_an_envelope_stays_in_its_work(Fixture { fleet, .. }
     });
 }
 
-fn a_typo_that_is_corrected_before_the_agent_answers_deletes_nothing(
+fn policy_typo_fixed_before_the_agent_responds_deletes_nothing(
     Fixture { agents, fleet }: &Fixture,
 ) {
     let right = whole("typo", "typo");
@@ -172,7 +170,7 @@ fn a_typo_that_is_corrected_before_the_agent_answers_deletes_nothing(
     assert!(!was_removed(agents, "typo"));
 }
 
-fn a_namespace_waits_for_the_objects_of_another_placement(Fixture { agents, fleet }: &Fixture) {
+fn namespace_deletion_waits_for_objects_of_another_placement(Fixture { agents, fleet }: &Fixture) {
     let inside = format!(
         "---\n{{apiVersion: {GROUP}, kind: ResourcePlacement, metadata: {{name: data, namespace: home}},
           spec: {{resourceSelectors: [{{group: '', version: v1, kind: PersistentVolumeClaim}}], {CLUSTER}}}}}\n"

@@ -19,7 +19,7 @@ pub fn a_renamed_placement_keeps_its_objects(fleet: &Fleet) {
     assert_eq!(uid(fleet, "ns rename", "rename"), "");
 }
 
-pub fn a_placement_that_is_renamed_while_the_hub_is_down_keeps_its_objects(fleet: &mut Fleet) {
+pub fn placement_renamed_while_the_hub_is_down_keeps_its_objects(fleet: &mut Fleet) {
     let before = place(fleet, "down");
     fleet.kill_hub();
     fleet.kubectl("hub", "delete crp down --wait=false");
@@ -66,7 +66,7 @@ pub fn a_split_placement_keeps_its_objects(fleet: &Fleet) {
     assert_eq!(uids(fleet, "split"), before);
 }
 
-pub fn two_placements_swap_objects(fleet: &Fleet) {
+pub fn objects_swapped_between_placements_are_not_recreated(fleet: &Fleet) {
     let of = |side: &str| {
         inside(
             side,
@@ -95,7 +95,7 @@ pub fn two_placements_swap_objects(fleet: &Fleet) {
     assert_eq!(assign("b", "a"), before);
 }
 
-pub fn objects_wait_for_the_first_run_of_their_new_placement(fleet: &Fleet) {
+pub fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
     let before = place(fleet, "rolling");
     let external = format!("{CLUSTER}, strategy: {{type: External}}");
     fleet.apply(
@@ -139,7 +139,7 @@ pub fn a_shared_namespace_is_deleted_with_the_last_placement(fleet: &Fleet) {
     is_deleted(fleet, "ns shared", "shared");
 }
 
-pub fn a_typo_that_is_corrected_while_the_cluster_is_away_deletes_nothing(fleet: &Fleet) {
+pub fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &Fleet) {
     let on = |cluster: &str| {
         let policy = format!("policy: {{placementType: PickAll, affinity: {{clusterAffinity: {{
             requiredDuringSchedulingIgnoredDuringExecution: {{clusterSelectorTerms: [{{labelSelector:
@@ -162,7 +162,7 @@ pub fn a_typo_that_is_corrected_while_the_cluster_is_away_deletes_nothing(fleet:
     assert_eq!(uids(fleet, "typo"), before);
 }
 
-pub fn deleting_an_orphan_hands_over_what_a_placement_wants(fleet: &mut Fleet) {
+pub fn deleting_an_orphan_hands_selected_objects_to_their_placement(fleet: &mut Fleet) {
     let before = place(fleet, "lost");
     fleet.kill_hub();
     fleet.kubectl(

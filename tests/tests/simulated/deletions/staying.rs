@@ -7,7 +7,7 @@ use super::app::{
     placed, placement, reports, uid, uids, whole,
 };
 
-pub fn the_claim_of_a_stateful_set_blocks_neither_a_drain_nor_the_return(fleet: &Fleet) {
+pub fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) {
     let set = "---\n{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, namespace: set}, spec: {replicas: 0,
         selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}}}\n";
     let all = placement(
@@ -60,7 +60,7 @@ fn override_of(namespace: &str, (group, kind, name): (&str, &str, &str), rule: &
     )
 }
 
-pub fn a_new_uid_on_the_hub_recreates_nothing(fleet: &mut Fleet) {
+pub fn pvc_and_deployment_recreated_on_the_hub_are_not_replaced(fleet: &mut Fleet) {
     let before = place(fleet, "moved");
     fleet.kill_hub();
     fleet.kubectl(
@@ -140,7 +140,7 @@ pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     is_deleted(fleet, "cm c", "slow");
 }
 
-pub fn cascade_orphan_leaves_the_app(fleet: &mut Fleet) {
+pub fn cascade_orphan_leaves_the_app_running(fleet: &mut Fleet) {
     let before = ["orphan", "unseen"].map(|name| place(fleet, name));
     fleet.kubectl("hub", "delete crp orphan --cascade=orphan --timeout=60s");
     fleet.kill_hub();
@@ -160,7 +160,7 @@ pub fn cascade_orphan_leaves_the_app(fleet: &mut Fleet) {
     assert_eq!(owner(fleet, "pvc data", "unseen"), "");
 }
 
-pub fn a_claim_with_an_owner_outside_keeps_its_namespace(fleet: &Fleet) {
+pub fn pvc_with_an_external_owner_blocks_namespace_deletion(fleet: &Fleet) {
     let before = place(fleet, "owned");
     fleet.apply(
         "member-1",
@@ -205,7 +205,7 @@ pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
     );
 }
 
-pub fn full_protection_holds_envelopes_and_overrides(fleet: &Fleet) {
+pub fn full_protection_blocks_deletions_by_envelopes_and_overrides(fleet: &Fleet) {
     let envelope = |name: &str| {
         format!(
             "---\n{{apiVersion: {GROUP}, kind: ResourceEnvelope, metadata: {{name: e, namespace: all}},
@@ -237,7 +237,7 @@ pub fn full_protection_holds_envelopes_and_overrides(fleet: &Fleet) {
     is_deleted(fleet, "deploy web", "all");
 }
 
-pub fn a_deleted_claim_is_logged_and_gets_an_event(fleet: &Fleet) {
+pub fn deletions_are_logged_and_pvc_deletion_emits_an_event(fleet: &Fleet) {
     place(fleet, "logged");
     fleet.kubectl("hub", "delete pvc data -n logged --wait=false");
     is_deleted(fleet, "pvc data", "logged");
@@ -259,7 +259,7 @@ pub fn a_deleted_claim_is_logged_and_gets_an_event(fleet: &Fleet) {
     );
 }
 
-pub fn a_bound_claim_grows_through_an_override(fleet: &Fleet) {
+pub fn override_expands_a_bound_pvc_in_place(fleet: &Fleet) {
     fleet.apply("member-1", "
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: growing}, provisioner: example.com/disk, allowVolumeExpansion: true}
 ---

@@ -35,7 +35,7 @@ type: {type_}
     )
 }
 
-pub fn a_new_object_of_the_same_name_is_a_new_one_on_clusters(fleet: &mut Fleet) {
+pub fn recreated_object_is_replaced_if_immutable_fields_differ(fleet: &mut Fleet) {
     fleet.apply("hub", &namespace("anew"));
     fleet.apply("hub", &fixed("old"));
     fleet.apply("hub", &config("anew", "same", "{a: '1'}"));
@@ -119,7 +119,7 @@ fn observe(fleet: &Fleet) {
 }
 
 /// Tools such as `kubectl rollout status` compare `observedGeneration` with the generation of the hub's object.
-pub fn statuses_on_the_hub_speak_of_its_generations(fleet: &mut Fleet) {
+pub fn mirrored_status_uses_the_generation_of_the_hub_object(fleet: &mut Fleet) {
     let rights = root().join("deploy/report-back/rights.yaml");
     fleet.kubectl("hub", &format!("apply -f {}", rights.display()));
     fleet.apply("hub", &namespace("counted"));
@@ -167,7 +167,7 @@ pub fn statuses_on_the_hub_speak_of_its_generations(fleet: &mut Fleet) {
 }
 
 /// The new object differs in an immutable field, and the one on the member may hold data.
-pub fn a_protected_placement_replaces_nothing(fleet: &Fleet) {
+pub fn protected_placement_does_not_replace_objects(fleet: &Fleet) {
     let secret = |type_: &str| {
         format!(
             "apiVersion: v1\nkind: Secret\nmetadata: {{name: s, namespace: guarded}}\ntype: {type_}\n"

@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBER, config, data, failure, is_available, namespace, placement};
 
-pub fn takeover_is_refused_and_allowed(fleet: &Fleet) {
+pub fn when_to_take_over_controls_adoption(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("taken"));
     fleet.apply(MEMBER, &config("taken", "c", "{a: theirs}"));
     fleet.apply("hub", &namespace("taken"));
@@ -38,7 +38,7 @@ pub fn takeover_is_refused_and_allowed(fleet: &Fleet) {
 }
 
 /// The app predates the fleet, and any tool may have created it.
-pub fn what_was_taken_over_follows_its_manifest(fleet: &Fleet) {
+pub fn adopted_object_loses_fields_removed_from_its_manifest(fleet: &Fleet) {
     let tools = [
         ("client", "apply"),
         ("created", "create"),
@@ -99,7 +99,7 @@ pub fn what_was_taken_over_follows_its_manifest(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp older --timeout=60s");
 }
 
-pub fn fields_of_the_peers_agent_are_ours(fleet: &Fleet) {
+pub fn stale_fields_of_the_kubefleet_agent_are_removed(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("peer"));
     let theirs = config("peer", "c", "{a: '1', gone: '1'}");
     fleet

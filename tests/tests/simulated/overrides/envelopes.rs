@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBERS, data, is_available, namespace, on_cluster, on_config, patch, placement};
 
-pub fn envelopes_travel_and_take_no_effect_on_the_hub(fleet: &Fleet) {
+pub fn enveloped_objects_apply_on_members_but_not_on_the_hub(fleet: &Fleet) {
     let envelopes = "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourceEnvelope

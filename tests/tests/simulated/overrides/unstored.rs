@@ -37,7 +37,7 @@ spec:
     )
 }
 
-pub fn what_can_not_be_stored_stops_what_it_would_change(fleet: &Fleet) {
+pub fn rejected_override_snapshot_blocks_only_the_affected_clusters(fleet: &Fleet) {
     fleet.apply("hub", POLICY);
     let in_force = || {
         let request = "create -f - --dry-run=server";

@@ -10,12 +10,12 @@ const REASON: &str = "DeletionNotRequested";
 
 pub(super) fn tests() -> Group {
     let list = scenarios! { set_up;
-        what_a_flag_excludes_stays_until_somebody_confirms,
-        a_flag_takes_nothing_out_of_an_envelope,
-        a_reserved_namespace_stays,
-        objects_outlive_their_definition,
-        objects_outlive_a_definition_that_was_replaced_unseen,
-        a_selected_definition_stays_until_it_is_deselected,
+        objects_excluded_by_a_flag_stay_until_deletion_is_confirmed,
+        skip_flags_do_not_delete_enveloped_objects,
+        namespace_skipped_by_a_flag_stays_on_members,
+        custom_resources_stay_on_members_after_their_crd_is_deleted,
+        custom_resources_survive_crd_recreation_during_hub_downtime,
+        deleted_crd_stays_on_members_until_it_is_deselected,
     };
     list.build()
 }
@@ -91,7 +91,7 @@ fn delete_definition(fleet: &Fleet, name: &str) {
     fleet.kubectl("hub", &delete);
 }
 
-fn what_a_flag_excludes_stays_until_somebody_confirms(fleet: &mut Fleet) {
+fn objects_excluded_by_a_flag_stay_until_deletion_is_confirmed(fleet: &mut Fleet) {
     const CLAIM: &str =
         "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: flags},
         spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
@@ -127,7 +127,7 @@ fn what_a_flag_excludes_stays_until_somebody_confirms(fleet: &mut Fleet) {
     restart(fleet, &[]);
 }
 
-fn a_flag_takes_nothing_out_of_an_envelope(fleet: &mut Fleet) {
+fn skip_flags_do_not_delete_enveloped_objects(fleet: &mut Fleet) {
     let name = "wrapped";
     place(fleet, name);
     let envelope = format!(
@@ -160,7 +160,7 @@ fn a_flag_takes_nothing_out_of_an_envelope(fleet: &mut Fleet) {
     });
 }
 
-fn a_reserved_namespace_stays(fleet: &mut Fleet) {
+fn namespace_skipped_by_a_flag_stays_on_members(fleet: &mut Fleet) {
     let name = "reserved";
     place(fleet, name);
     let before = uid(fleet, "cm c -n reserved");
@@ -170,7 +170,7 @@ fn a_reserved_namespace_stays(fleet: &mut Fleet) {
     restart(fleet, &[]);
 }
 
-fn objects_outlive_their_definition(fleet: &Fleet) {
+fn custom_resources_stay_on_members_after_their_crd_is_deleted(fleet: &Fleet) {
     let name = "tenant";
     for plane in ["hub", "member-1"] {
         define(fleet, plane, name);
@@ -214,7 +214,7 @@ spec:
     assert_eq!(uid(fleet, &boxes[1]), before[1]);
 }
 
-fn objects_outlive_a_definition_that_was_replaced_unseen(fleet: &mut Fleet) {
+fn custom_resources_survive_crd_recreation_during_hub_downtime(fleet: &mut Fleet) {
     let name = "replaced";
     for plane in ["hub", "member-1"] {
         define(fleet, plane, name);
@@ -244,7 +244,7 @@ fn objects_outlive_a_definition_that_was_replaced_unseen(fleet: &mut Fleet) {
     assert_eq!(uid(fleet, &stays), before);
 }
 
-fn a_selected_definition_stays_until_it_is_deselected(fleet: &Fleet) {
+fn deleted_crd_stays_on_members_until_it_is_deselected(fleet: &Fleet) {
     let name = "defined";
     define(fleet, "hub", name);
     fleet.apply("hub", &app(name, "1"));

@@ -7,11 +7,11 @@ use crate::fleets;
 
 pub(super) fn tests() -> Group {
     let list = scenarios! { set_up;
-        overrides_outlive_their_namespace,
-        overrides_outlive_a_namespace_that_was_deleted_unseen,
-        an_override_that_is_deleted_first_stays_with_its_object,
-        an_override_that_is_deleted_alone_ends,
-        an_abandoned_app_keeps_an_override_that_is_deleted_first,
+        overrides_still_apply_after_their_namespace_is_deleted,
+        overrides_survive_namespace_deletion_during_hub_downtime,
+        override_deleted_just_before_its_object_still_applies,
+        deleting_only_the_override_reverts_it,
+        abandoned_app_keeps_an_override_deleted_just_before,
         a_deselected_cluster_keeps_the_app_until_it_is_evicted,
     };
     list.build()
@@ -63,7 +63,7 @@ fn until_kept(fleet: &Fleet, name: &str) {
     drop(fleet.settled(|_| true));
 }
 
-fn overrides_outlive_their_namespace(fleet: &mut Fleet) {
+fn overrides_still_apply_after_their_namespace_is_deleted(fleet: &mut Fleet) {
     let name = "shop";
     let before = place_with_override(fleet, name, true);
     fleet.kubectl("hub", "delete ns shop --timeout=60s");
@@ -91,7 +91,7 @@ fn overrides_outlive_their_namespace(fleet: &mut Fleet) {
     assert_eq!(written(fleet, name), before);
 }
 
-fn overrides_outlive_a_namespace_that_was_deleted_unseen(fleet: &mut Fleet) {
+fn overrides_survive_namespace_deletion_during_hub_downtime(fleet: &mut Fleet) {
     let name = "unseen";
     let before = place_with_override(fleet, name, true);
     fleet.kill_hub();
@@ -105,7 +105,7 @@ fn overrides_outlive_a_namespace_that_was_deleted_unseen(fleet: &mut Fleet) {
     assert_eq!(written(fleet, name), before);
 }
 
-fn an_override_that_is_deleted_first_stays_with_its_object(fleet: &Fleet) {
+fn override_deleted_just_before_its_object_still_applies(fleet: &Fleet) {
     let name = "first";
     let before = place_with_override(fleet, name, true);
     fleet.kubectl("hub", "delete resourceoverride prod -n first");
@@ -115,14 +115,14 @@ fn an_override_that_is_deleted_first_stays_with_its_object(fleet: &Fleet) {
     assert_eq!(written(fleet, name), before);
 }
 
-fn an_override_that_is_deleted_alone_ends(fleet: &Fleet) {
+fn deleting_only_the_override_reverts_it(fleet: &Fleet) {
     let name = "alone";
     place_with_override(fleet, name, true);
     fleet.kubectl("hub", "delete resourceoverride prod -n alone");
     eventually("its deletion rolls out", || value(fleet, name) == "1");
 }
 
-fn an_abandoned_app_keeps_an_override_that_is_deleted_first(fleet: &Fleet) {
+fn abandoned_app_keeps_an_override_deleted_just_before(fleet: &Fleet) {
     let name = "left";
     place_with_override(fleet, name, false);
     let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}, ";

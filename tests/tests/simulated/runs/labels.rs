@@ -111,7 +111,7 @@ pub fn a_rollback_restores_the_earlier_labels(fleet: &Fleet) {
     assert_eq!(versions(fleet, name), "a a a");
 }
 
-pub fn a_run_removes_no_protected_cluster(fleet: &Fleet) {
+pub fn run_does_not_remove_a_protected_app_from_deselected_clusters(fleet: &Fleet) {
     let name = "all";
     start(fleet, name);
     let policy = r#"{"spec":{"policy":{"placementType":"PickAll","affinity":{"clusterAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"stage":"canary"}}}]}}}}}}"#;

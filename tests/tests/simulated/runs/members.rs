@@ -27,7 +27,7 @@ fn waits(fleet: &Fleet, name: &str) {
     });
 }
 
-pub fn clusters_come_and_go(fleet: &Fleet) {
+pub fn run_skips_deselected_clusters_and_reports_new_ones(fleet: &Fleet) {
     fleet.apply("hub", &content("mesh", "1"));
     fleet.kubectl("hub", &format!("label cluster {} out=yes", MEMBERS[2]));
     choose(fleet, false);
@@ -58,7 +58,7 @@ pub fn clusters_come_and_go(fleet: &Fleet) {
     settle(fleet, "mesh", "mesh-4", "2");
 }
 
-pub fn a_strict_run_ends_when_clusters_change(fleet: &Fleet) {
+pub fn strict_run_fails_when_the_selected_clusters_change(fleet: &Fleet) {
     let strict = "state: Run, membershipChanges: Fail";
     fleet.apply("hub", &run("mesh-5", "mesh", "gated", strict));
     waits(fleet, "mesh-5");

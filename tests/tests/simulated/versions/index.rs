@@ -29,7 +29,7 @@ fn placed<'a>(fixture: &'a Fixture, name: &str, scope: Scope, strategy: &str) ->
     app
 }
 
-pub fn a_version_that_is_not_sent_leaves_the_index(fixture: &Fixture) {
+pub fn undelivered_version_does_not_change_the_cluster_index(fixture: &Fixture) {
     let rows = [
         (Scope::Cluster, OVERRIDE),
         (Scope::Cluster, ENVELOPE),
@@ -68,7 +68,7 @@ pub fn a_version_that_is_not_sent_leaves_the_index(fixture: &Fixture) {
     }
 }
 
-pub fn a_cluster_that_never_ran_a_version_shows_none(Fixture { fleet, .. }: &Fixture) {
+pub fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fixture) {
     for (row, scope) in SCOPES.into_iter().enumerate() {
         for (strategy, own_index) in [(ROLLING, "0"), (EXTERNAL, "")] {
             let app = App::new(fleet, &format!("never-{row}{own_index}"), scope, strategy);
@@ -114,7 +114,7 @@ pub fn a_status_of_an_earlier_release_is_corrected(fixture: &mut Fixture) {
     }
 }
 
-pub fn a_silent_agent_keeps_its_index(fixture: &Fixture) {
+pub fn cluster_keeps_its_index_until_its_agent_responds(fixture: &Fixture) {
     let app = placed(fixture, "silent", Scope::Cluster, ROLLING);
     fixture.agents.behave("member-2", Behaviour::Silent);
     app.write("v: '1', k: hub");

@@ -15,7 +15,7 @@ fn status_writes(fleet: &Fleet) -> u64 {
     lines.iter().filter_map(count).sum()
 }
 
-pub fn a_late_answer_costs_one_status_write(Fixture { agents, fleet }: &Fixture) {
+pub fn late_agent_response_costs_only_one_status_write(Fixture { agents, fleet }: &Fixture) {
     for (row, scope) in SCOPES.into_iter().enumerate() {
         let app = App::new(fleet, &format!("late-{row}"), scope, ROLLING);
         app.place();

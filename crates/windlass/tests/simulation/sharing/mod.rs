@@ -54,13 +54,13 @@ fn failures(template: &Arc<Template>, after: AfterFailure) -> BTreeMap<u64, Find
 }
 
 #[test]
-fn no_course_of_events_deletes_what_is_wanted() {
+fn random_user_actions_never_delete_a_wanted_object() {
     let template = Arc::new(Template::new());
     assert_no_failures(&failures(&template, AfterFailure::Stop));
 }
 
 #[test]
-fn a_seed_runs_the_same_way_every_time() {
+fn same_random_seed_replays_identically() {
     let template = Arc::new(Template::new());
     let [_, first, second] = [(); 3].map(|()| run(WARM_UP, &template, false));
     assert_eq!(first, second);
@@ -69,7 +69,7 @@ fn a_seed_runs_the_same_way_every_time() {
 /// Counts the seeds by the class of their first violation.
 #[test]
 #[ignore = "it only reports: hack/simulate --survey runs it"]
-fn survey() {
+fn survey_counts_failing_seeds_by_class() {
     let failures = failures(&Arc::new(Template::new()), AfterFailure::GoOn);
     let mut classes = BTreeMap::<Class, Vec<u64>>::new();
     for (seed, finding) in &failures {
