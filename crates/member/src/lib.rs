@@ -35,62 +35,27 @@
 //!
 //! The modules of the first half are pure.
 
-mod additions;
-pub mod applier;
-mod apply;
-mod autoscalers;
-mod causes;
-pub mod claim;
-mod claimant;
-pub mod compare;
-pub mod contents;
-pub mod credentials;
-pub mod decision;
-pub mod deliver;
-pub mod demand;
-pub mod diff;
-mod drift;
-pub mod extract;
-mod field_path;
-mod filled;
-mod hand_over;
-pub mod ignored;
-mod inspect;
-pub mod install;
-pub mod inventory;
-mod item;
-mod jobs;
+mod client;
+mod join;
 pub mod member;
-pub mod memory;
-pub mod merge;
-pub mod object;
-pub mod outcome;
-mod overwrite;
-pub mod ownership;
-mod parent;
-pub mod preview;
-mod promised;
-mod prune;
-pub mod regroup;
-pub mod release;
-pub mod remove;
-mod remove_work;
-mod replace_jobs;
-pub mod report;
-mod report_diff;
-mod resolve;
-pub mod schema;
-mod share;
-mod stamps;
-pub mod takeover;
-mod unmarked;
-pub mod watches;
-pub mod waves;
-mod writer;
+mod pass;
+mod removal;
+mod rules;
+mod watch;
+
+pub use client::applier;
+pub use join::{claim, credentials, install};
+pub use pass::{deliver, outcome, preview, report};
+pub use removal::{contents, demand, regroup, release, remover as remove};
+pub use rules::{
+    changed_fields as diff, decision, extract, ignored, inventory, marks as object, merge,
+    ownership, schema, subset as compare, takeover, waves,
+};
+pub use watch::{memory, placed as watches};
 
 pub use member::{Member, MemberOptions};
-pub use outcome::{Desired, Outcome};
-pub use remove::Removal;
+pub use pass::outcome::{Desired, Outcome};
+pub use removal::remover::Removal;
 pub use windlass_api::quantity;
 pub use windlass_api::work::RemovalMode;
 pub use windlass_render::parent::{Parent, Rival, unique};

@@ -21,15 +21,15 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Record, Revision};
 
-use crate::applier::Applier;
-use crate::causes::Causes;
-use crate::claimant::Claimant;
-use crate::memory::Memory;
-use crate::object::{FIELD_MANAGER, state_of_meta};
-use crate::promised::Promised;
-use crate::unmarked::Unmarked;
-use crate::watches::{AT_ONCE, Scope, Wake, Watches};
-use crate::writer::MemberWriter;
+use crate::client::applier::Applier;
+use crate::client::writer::MemberWriter;
+use crate::join::claimant::Claimant;
+use crate::removal::promised::Promised;
+use crate::rules::marks::{FIELD_MANAGER, state_of_meta};
+use crate::watch::causes::Causes;
+use crate::watch::memory::Memory;
+use crate::watch::placed::{AT_ONCE, Scope, Wake, Watches};
+use crate::watch::unmarked::Unmarked;
 
 /// How long to wait for the first list of AppliedWorks before reading a single one.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,0 +1,225 @@
+//! Applies one object. The hub uses this for placed objects, and components use it for theirs.
+//!
+//! It sends a server-side apply. Before that, fields that this manager owns by updates become fields that it owns by
+//! apply. If the server can't apply an object because a list in it repeats a key, the object is merged here instead.
+//! The caller compares the object with the live one first ([`crate::compare`]), so most objects need no request.
+
+use std::collections::BTreeSet;
+
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::Value;
+use windlass_api::labels;
+use windlass_cluster::{ApiError, Writer};
+use windlass_render::manifest::ManifestId;
+
+use crate::rules::marks::{annotation, as_json, is_managed_only_by};
+use crate::rules::schema::Schema;
+use crate::rules::{merge, ownership};
+
+/// How an apply failed.
+#[derive(Debug)]
+pub enum Refusal {
+    /// The server's answer.
+    Answer(ApiError),
+    /// The object has changed since it was read. The next look sees the change.
+    Raced,
+}
+
+impl From<ApiError> for Refusal {
+    fn from(error: ApiError) -> Self {
+        Self::Answer(error)
+    }
+}
+
+/// One apply.
+pub struct Application<'a> {
+    /// The API resource of its kind.
+    pub kind: &'a ApiResource,
+    /// The object's identifier.
+    pub id: &'a ManifestId,
+    /// The complete object to send, with marks and owner.
+    pub object: &'a DynamicObject,
+    /// The live object as it was read; none if it does not exist.
+    pub live: Option<&'a DynamicObject>,
+    /// A patch that first moves the ownership of fields to this manager ([`ownership::migration`]).
+    pub migration: Option<&'a json_patch::Patch>,
+    /// Whether to take over fields of other managers.
+    pub force: bool,
+}
+
+/// See the module. Clones share the connection.
+#[derive(Clone)]
+pub struct Applier {
+    writer: Writer,
+}
+
+impl Applier {
+    /// An applier that uses the field manager of the writer.
+    #[must_use]
+    pub fn new(writer: Writer) -> Self {
+        Self { writer }
+    }
+
+    /// Applies an object. Returns it as the server then has it.
+    ///
+    /// # Errors
+    /// See [`Refusal`].
+    pub async fn apply(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
+        let migrated = self.migrate(what, what.migration).await?;
+        // The migration has checked the resourceVersion and changed it, so a conditional apply needs the new one.
+        let moved_on = migrated
+            .filter(|_| what.object.metadata.resource_version.is_some())
+            .map(|version| {
+                let mut object = what.object.clone();
+                object.metadata.resource_version = Some(version);
+                object
+            });
+        let what = &Application {
+            object: moved_on.as_ref().unwrap_or(what.object),
+            ..*what
+        };
+        // The record of a merge means that fields are owned by updates. They must first be owned by apply.
+        let merged = what
+            .live
+            .is_some_and(|live| annotation(live, labels::LAST_APPLIED).is_some());
+        if merged && what.migration.is_none() {
+            let live = self.read(what).await?;
+            let migration = live.and_then(|live| {
+                ownership::migration(&live, self.writer.field_manager(), &BTreeSet::new())
+            });
+            self.migrate(what, migration.as_ref()).await?;
+        }
+        match self
+            .writer
+            .apply_dyn(what.kind, what.object, what.force)
+            .await
+        {
+            Err(error) if repeats_a_key(&error) => self.merge(what).await,
+            Err(error) if needs_last_version(&error) => {
+                self.apply_in_new_version(what, error).await
+            }
+            Err(error @ ApiError::Conflict(_)) if !what.force => {
+                // The conflict may only be with earlier writes of this manager.
+                let live = self.read(what).await?;
+                let is_ours =
+                    |live: DynamicObject| is_managed_only_by(&live, self.writer.field_manager());
+                if live.is_some_and(is_ours) {
+                    Ok(self.writer.apply_dyn(what.kind, what.object, true).await?)
+                } else {
+                    Err(Refusal::Answer(error))
+                }
+            }
+            other => Ok(other?),
+        }
+    }
+
+    /// The server compares the object with the last applied one, in the version of that time. That version may lack
+    /// fields that the object now has, because a CustomResourceDefinition has got a new version. The patch then moves
+    /// the owned fields to the new version.
+    async fn apply_in_new_version(
+        &self,
+        what: &Application<'_>,
+        error: ApiError,
+    ) -> Result<DynamicObject, Refusal> {
+        let live = self.read(what).await?;
+        let manager = self.writer.field_manager();
+        let version = &what.kind.api_version;
+        let Some(patch) = live.and_then(|live| ownership::in_version(&live, manager, version))
+        else {
+            return Err(Refusal::Answer(error));
+        };
+        self.migrate(what, Some(&patch)).await?;
+        let applied = self.writer.apply_dyn(what.kind, what.object, what.force);
+        Ok(applied.await?)
+    }
+
+    async fn read(&self, what: &Application<'_>) -> Result<Option<DynamicObject>, ApiError> {
+        let id = what.id;
+        self.writer
+            .get_dyn(what.kind, id.namespace.as_deref(), &id.name)
+            .await
+    }
+
+    /// Returns the new resourceVersion, if there was anything to do.
+    async fn migrate(
+        &self,
+        what: &Application<'_>,
+        migration: Option<&json_patch::Patch>,
+    ) -> Result<Option<String>, Refusal> {
+        let Some(patch) = migration else {
+            return Ok(None);
+        };
+        let id = what.id;
+        match self
+            .writer
+            .json_patch_dyn(what.kind, id.namespace.as_deref(), &id.name, patch)
+            .await
+        {
+            Ok(live) => Ok(live.metadata.resource_version),
+            Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => Err(Refusal::Raced),
+            Err(error) => Err(Refusal::Answer(error)),
+        }
+    }
+
+    /// For objects that can't be applied because a list in them repeats a key.
+    async fn merge(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
+        let wanted = merge::recorded(as_json(what.object));
+        let Some(live) = self.read(what).await? else {
+            return match self.writer.create_dyn(what.kind, &sendable(wanted)?).await {
+                Err(ApiError::AlreadyExists(_)) => Err(Refusal::Raced),
+                other => Ok(other?),
+            };
+        };
+        let record = annotation(&live, labels::LAST_APPLIED);
+        let last = record.and_then(|text| serde_json::from_str::<Value>(text).ok());
+        let live = as_json(&live);
+        let merged = merge::three_way(Schema::of(what.id), last.as_ref(), &live, &wanted);
+        if merged == live {
+            return Ok(sendable(live)?);
+        }
+        match self.writer.replace_dyn(what.kind, &sendable(merged)?).await {
+            Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
+            other => Ok(other?),
+        }
+    }
+}
+
+/// Whether an answer of the server may contain a value of a Secret: if a Secret does not match its schema, the server
+/// quotes the value.
+#[must_use]
+pub fn quotes_a_secret(id: &ManifestId, message: &str) -> bool {
+    id.group.is_empty() && id.kind == "Secret" && message.contains("typed patch object")
+}
+
+fn sendable(object: Value) -> Result<DynamicObject, ApiError> {
+    serde_json::from_value(object)
+        .map_err(|_| ApiError::Rejected("the merged object is malformed".to_owned()))
+}
+
+/// Whether the server can't apply an object because a list in it repeats a key.
+pub(crate) fn repeats_a_key(error: &ApiError) -> bool {
+    matches!(error, ApiError::Rejected(_) | ApiError::Transient { .. })
+        && error.message().contains("duplicate entries for key")
+}
+
+/// Whether the server can't compare the object with the last applied one, because the version of that time lacks a
+/// field.
+pub(crate) fn needs_last_version(error: &ApiError) -> bool {
+    error.message().contains("to last applied version")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_keys_are_told_from_the_answer() {
+        let text = "failed to create typed patch object: .spec.env: duplicate entries for key [name=\"A\"]";
+        assert!(repeats_a_key(&ApiError::transient(text)));
+        assert!(repeats_a_key(&ApiError::Rejected(text.into())));
+        assert!(!repeats_a_key(&ApiError::Conflict(text.into())));
+        assert!(!repeats_a_key(&ApiError::Rejected(
+            "field is immutable".into()
+        )));
+    }
+}

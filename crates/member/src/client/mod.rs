@@ -1,0 +1,5 @@
+//! Requests to the cluster.
+
+pub mod applier;
+pub(crate) mod works;
+pub(crate) mod writer;

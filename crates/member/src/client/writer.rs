@@ -1,0 +1,165 @@
+//! The engine's writer. Unlike [`Writer`], it deletes a placed object only with a [`Permit`].
+
+use k8s_openapi::api::rbac::v1::ClusterRole;
+use kube::core::{ApiResource, DynamicObject};
+use kube::{Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use windlass_api::names::SERVICE_ACCOUNT;
+use windlass_api::work::AppliedWork;
+use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_render::deletion::Permit;
+
+use crate::rules::inventory::Inventory;
+
+type Answer<T> = Result<T, ApiError>;
+
+/// See the module.
+pub(crate) struct MemberWriter(Writer);
+
+impl MemberWriter {
+    pub const fn new(writer: Writer) -> Self {
+        Self(writer)
+    }
+
+    /// Deletes a placed object, and logs why.
+    pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> Answer<()> {
+        let (id, background) = (permit.id(), Propagation::Background);
+        self.0
+            .delete_dyn(
+                kind,
+                id.namespace.as_deref(),
+                &id.name,
+                permit.uid(),
+                background,
+            )
+            .await?;
+        tracing::info!(object = %id, cause = ?permit.cause(), "deleted {id}: {}", permit.cause());
+        Ok(())
+    }
+
+    /// Deletes an AppliedWork. The cluster deletes the objects that refer to it only if the inventory is empty: such
+    /// an object was created by a late request, after its removal.
+    pub async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> Answer<()> {
+        match left.entries().is_empty() {
+            true => self.end_work(work, Propagation::Background).await,
+            false => self.orphan_work(work).await,
+        }
+    }
+
+    /// Deletes an AppliedWork, and none of its objects.
+    pub async fn orphan_work(&self, work: &AppliedWork) -> Answer<()> {
+        self.end_work(work, Propagation::Orphan).await
+    }
+
+    async fn end_work(&self, work: &AppliedWork, propagation: Propagation) -> Answer<()> {
+        let kind = ApiResource::erase::<AppliedWork>(&());
+        let (name, uid) = (work.name_any(), work.uid());
+        self.0
+            .delete_dyn(&kind, None, &name, uid.as_deref(), propagation)
+            .await
+    }
+
+    /// Deletes the hub's claim of the cluster, which owns nothing.
+    pub async fn delete_claim(&self, claim: &AppliedWork) -> Answer<()> {
+        self.0.delete_unchanged(claim).await.map(drop)
+    }
+
+    /// Deletes the hub's ClusterRole, after the account that it owns.
+    pub async fn delete_rights(&self) -> Answer<()> {
+        let role = ApiResource::erase::<ClusterRole>(&());
+        self.0
+            .delete_dyn(&role, None, SERVICE_ACCOUNT, None, Propagation::Foreground)
+            .await
+    }
+
+    pub fn client(&self) -> &Client {
+        self.0.client()
+    }
+
+    pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> Answer<Option<K>>
+    where
+        K: Resource<DynamicType = ()> + DeserializeOwned,
+    {
+        self.0.get(namespace, name).await
+    }
+
+    pub async fn create(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+        self.0.create(work).await
+    }
+
+    pub async fn replace(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+        self.0.replace(work).await
+    }
+
+    pub async fn replace_status(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+        self.0.replace_status(work).await
+    }
+
+    pub async fn add_finalizer(
+        &self,
+        work: &AppliedWork,
+        name: &str,
+    ) -> Answer<Option<AppliedWork>> {
+        self.0.add_finalizer(work, name).await
+    }
+
+    pub async fn remove_finalizers(
+        &self,
+        work: &AppliedWork,
+        names: &[&str],
+    ) -> Answer<Option<AppliedWork>> {
+        self.0.remove_finalizers(work, names).await
+    }
+
+    pub async fn get_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+    ) -> Answer<Option<DynamicObject>> {
+        self.0.get_dyn(kind, namespace, name).await
+    }
+
+    pub async fn replace_dyn(
+        &self,
+        kind: &ApiResource,
+        object: &DynamicObject,
+    ) -> Answer<DynamicObject> {
+        self.0.replace_dyn(kind, object).await
+    }
+
+    pub async fn json_patch_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+        patch: &json_patch::Patch,
+    ) -> Answer<DynamicObject> {
+        self.0.json_patch_dyn(kind, namespace, name, patch).await
+    }
+
+    pub async fn check_json_patch_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+        patch: &json_patch::Patch,
+    ) -> Answer<DynamicObject> {
+        self.0
+            .check_json_patch_dyn(kind, namespace, name, patch)
+            .await
+    }
+
+    pub async fn check_create_dyn(&self, kind: &ApiResource, object: &DynamicObject) -> Answer<()> {
+        self.0.check_create_dyn(kind, object).await
+    }
+
+    pub async fn check_apply_dyn(
+        &self,
+        kind: &ApiResource,
+        object: &DynamicObject,
+        force: bool,
+    ) -> Answer<DynamicObject> {
+        self.0.check_apply_dyn(kind, object, force).await
+    }
+}

@@ -1,0 +1,243 @@
+//! The objects that `join` installs on a member, and how the hub removes them when the cluster has left.
+//!
+//! The hub can't remove its own rights one by one: with the first, it loses the right to remove the next. So the
+//! ClusterRole owns the ServiceAccount and the ClusterRoleBinding, and the cluster's garbage collector removes all
+//! three when the hub deletes the ClusterRole. The ClusterRole itself is deleted last (foreground), so that a later
+//! `join` can see whether the removal has finished.
+
+use k8s_openapi::api::rbac::v1::ClusterRole;
+use kube::ResourceExt;
+use kube::core::ApiResource;
+use serde_json::{Value, json};
+use windlass_api::PLACEMENT_GROUP;
+use windlass_api::names::HUB_NAMESPACE;
+use windlass_cluster::ApiError;
+
+use crate::join::claim::{self, Intent};
+use crate::member::Member;
+
+pub use windlass_api::names::{GUARD, SERVICE_ACCOUNT};
+pub use windlass_render::manifest::is_own;
+
+/// The rules of `--rights all`: read and write everything that can be placed, including roles with any rights. They
+/// omit verbs that are not needed for that, above all impersonation.
+#[must_use]
+pub fn all_rights() -> Value {
+    json!([
+        { "apiGroups": ["*"], "resources": ["*"],
+          "verbs": ["get", "list", "watch", "create", "update", "patch", "delete"] },
+        { "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["roles", "clusterroles"],
+          "verbs": ["escalate", "bind"] },
+        { "nonResourceURLs": ["/readyz", "/version", "/api", "/api/*", "/apis", "/apis/*"], "verbs": ["get"] },
+    ])
+}
+
+/// The minimum rights that the hub always needs: for its own inventory and token, for the properties of the cluster,
+/// to check whether a namespace or a CRD exists, and to find out why a workload is not available.
+#[must_use]
+pub fn own_rights() -> Value {
+    let read = json!(["get", "list", "watch"]);
+    json!([
+        { "apiGroups": [PLACEMENT_GROUP],
+          "resources": ["appliedworks", "appliedworks/status", "appliedworks/finalizers"], "verbs": ["*"] },
+        { "apiGroups": [""], "resources": ["serviceaccounts/token"], "resourceNames": [SERVICE_ACCOUNT],
+          "verbs": ["create"] },
+        { "apiGroups": [""], "resources": ["nodes", "pods", "namespaces"], "verbs": read },
+        { "apiGroups": ["apiextensions.k8s.io"], "resources": ["customresourcedefinitions"], "verbs": read },
+        { "apiGroups": [""], "resources": ["events", "persistentvolumeclaims"], "verbs": ["list"] },
+        { "apiGroups": ["apps"], "resources": ["replicasets", "controllerrevisions"], "verbs": ["list"] },
+        { "apiGroups": ["autoscaling"], "resources": ["horizontalpodautoscalers"], "verbs": ["list"] },
+        { "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["clusterroles"],
+          "resourceNames": [SERVICE_ACCOUNT], "verbs": ["get", "delete"] },
+        { "nonResourceURLs": ["/readyz", "/version", "/api", "/api/*", "/apis", "/apis/*"], "verbs": ["get"] },
+    ])
+}
+
+/// The progress of [`Member::remove_rights`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rights {
+    /// They are being removed. The last one still exists.
+    Going,
+    /// They are removed.
+    Gone,
+}
+
+impl Member {
+    /// Removes all of the hub's own rights on the member at once, together with its claim. Safe to repeat. After this
+    /// call, a rejection means that the rights are removed. All hubs share the same account there, so nothing is
+    /// removed if another hub manages the cluster.
+    ///
+    /// # Errors
+    /// The member did not answer, or rejected the request.
+    pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
+        if self.verify_claim(Intent::Leave).await?.is_some() {
+            return Ok(Rights::Gone);
+        }
+        // A claim that the account owns is deleted with it.
+        if let Some(claim) = self.known_work(claim::NAME)
+            && claim.owner_references().is_empty()
+        {
+            self.writer.delete_claim(&claim).await?;
+        }
+        let role = ApiResource::erase::<ClusterRole>(&());
+        self.writer.delete_rights().await?;
+        match self.writer.get_dyn(&role, None, SERVICE_ACCOUNT).await {
+            Ok(Some(_)) => Ok(Rights::Going),
+            Ok(None) | Err(ApiError::Rejected(_) | ApiError::Unauthorized(_)) => Ok(Rights::Gone),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// The objects to apply first, in this order. The ClusterRole is last, because it will own the others.
+#[must_use]
+pub fn objects(rules: &Value) -> Vec<Value> {
+    vec![
+        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": HUB_NAMESPACE } }),
+        json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
+                "metadata": { "name": SERVICE_ACCOUNT }, "rules": rules }),
+    ]
+}
+
+/// An owner reference to the ClusterRole with that UID.
+fn owners(role_uid: &str) -> Value {
+    json!([{ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
+             "name": SERVICE_ACCOUNT, "uid": role_uid, "blockOwnerDeletion": true }])
+}
+
+/// The objects that the ClusterRole with that UID owns, so that they are deleted with it.
+#[must_use]
+pub fn dependents(role_uid: &str) -> Vec<Value> {
+    let owners = owners(role_uid);
+    vec![
+        json!({ "apiVersion": "v1", "kind": "ServiceAccount",
+                "metadata": { "name": SERVICE_ACCOUNT, "namespace": HUB_NAMESPACE, "ownerReferences": owners } }),
+        json!({ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
+                "metadata": { "name": SERVICE_ACCOUNT, "ownerReferences": owners },
+                "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": SERVICE_ACCOUNT },
+                "subjects": [{ "kind": "ServiceAccount", "name": SERVICE_ACCOUNT, "namespace": HUB_NAMESPACE }] }),
+    ]
+}
+
+/// Policies that stop people from deleting an AppliedWork with everything that it owns, or the CRD with all
+/// AppliedWorks. Controllers are exempt: the hub, an agent, and the garbage collector. They require Kubernetes 1.30
+/// or newer.
+#[must_use]
+pub fn guard(role_uid: &str) -> [Value; 2] {
+    let metadata = json!({ "name": GUARD, "ownerReferences": owners(role_uid) });
+    let of = |group: &str, resource: &str| json!({ "apiGroups": [group], "apiVersions": ["*"], "operations": ["DELETE"], "resources": [resource] });
+    let policy = json!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy", "metadata": metadata,
+        "spec": {
+            // A policy that can't be evaluated must not block a deletion.
+            "failurePolicy": "Ignore",
+            "matchConstraints": { "resourceRules": [
+                of(PLACEMENT_GROUP, "appliedworks"), of("apiextensions.k8s.io", "customresourcedefinitions"),
+            ] },
+            "matchConditions": [
+                { "name": "by-a-person", "expression": BY_A_PERSON },
+                { "name": "of-the-fleet", "expression": format!(
+                    "request.resource.resource == 'appliedworks' || request.name == 'appliedworks.{PLACEMENT_GROUP}'") },
+            ],
+            "validations": [
+                { "expression": LETS_GO, "reason": "Forbidden", "messageExpression": format!("'{OWNS}'") },
+                { "expression": "request.resource.resource == 'appliedworks'", "reason": "Forbidden",
+                  "messageExpression": format!("'{KIND}'") },
+            ],
+        },
+    });
+    let binding = json!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicyBinding",
+        "metadata": metadata, "spec": { "policyName": GUARD, "validationActions": ["Deny"] },
+    });
+    [policy, binding]
+}
+
+const BY_A_PERSON: &str = "!request.userInfo.username.startsWith('system:serviceaccount:') && \
+    request.userInfo.username != 'system:kube-controller-manager'";
+/// An AppliedWork that owns nothing, or whose objects must stay.
+const LETS_GO: &str = "request.resource.resource != 'appliedworks' || \
+    !has(oldObject.status) || !has(oldObject.status.appliedResources) || \
+    size(oldObject.status.appliedResources) == 0 || \
+    has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan'";
+const OWNS: &str = "deleting this AppliedWork also deletes the objects that a hub placed on this cluster; to keep the \
+    objects, add --cascade=orphan; to delete them with their data, delete the placement on the hub";
+const KIND: &str = "deleting this CustomResourceDefinition also deletes all AppliedWorks and the objects that hubs \
+                    placed on this cluster; first remove the cluster from the fleet: windlass leave NAME; to delete it \
+                    anyway, first delete ValidatingAdmissionPolicy windlass-appliedworks";
+
+#[cfg(test)]
+mod tests {
+    use windlass_render::manifest::Manifest;
+
+    use super::*;
+
+    #[test]
+    fn what_no_placement_may_have() {
+        const RBAC: &str = "rbac.authorization.k8s.io/v1";
+        const CRD: &str = "apiextensions.k8s.io/v1";
+        const ADMISSION: &str = "admissionregistration.k8s.io/v1";
+        for (api, kind, namespace, name, expected) in [
+            (RBAC, "ClusterRole", None, "windlass-hub", true),
+            (RBAC, "ClusterRoleBinding", None, "windlass-hub", true),
+            (RBAC, "ClusterRole", None, "windlass-hub-2", false),
+            (
+                ADMISSION,
+                "ValidatingAdmissionPolicy",
+                None,
+                "windlass-appliedworks",
+                true,
+            ),
+            (
+                ADMISSION,
+                "ValidatingAdmissionPolicyBinding",
+                None,
+                "theirs",
+                false,
+            ),
+            (RBAC, "Role", Some("web"), "windlass-hub", false),
+            ("example.com/v1", "ClusterRole", None, "windlass-hub", false),
+            (
+                "v1",
+                "ServiceAccount",
+                Some("fleet-system"),
+                "windlass-hub",
+                true,
+            ),
+            ("v1", "ServiceAccount", Some("web"), "windlass-hub", false),
+            ("v1", "ServiceAccount", Some("fleet-system"), "other", false),
+            (
+                CRD,
+                "CustomResourceDefinition",
+                None,
+                "appliedworks.placement.kubernetes-fleet.io",
+                true,
+            ),
+            (
+                CRD,
+                "CustomResourceDefinition",
+                None,
+                "memberclusters.cluster.kubernetes-fleet.io",
+                true,
+            ),
+            (
+                CRD,
+                "CustomResourceDefinition",
+                None,
+                "things.example.com",
+                false,
+            ),
+            (
+                CRD,
+                "CustomResourceDefinition",
+                None,
+                "a.x.placement.kubernetes-fleet.io",
+                false,
+            ),
+        ] {
+            let object = json!({"apiVersion": api, "kind": kind, "metadata": {"name": name, "namespace": namespace}});
+            let id = Manifest::of_snapshot(object).id;
+            assert_eq!(is_own(&id), expected, "{api} {kind} {namespace:?} {name}");
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! Applies the objects that need it, wave by wave.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::work::Origin;
+use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide, is_job};
+use windlass_render::immutable::{is_immutable, with_advice};
+use windlass_render::manifest::ManifestId;
+
+use crate::client::applier::{Application, Refusal, quotes_a_secret};
+use crate::member::Member;
+use crate::pass::item::{Facts, Item, Todo};
+use crate::rules::field_path::Extent;
+use crate::rules::filled::left_to_cluster;
+use crate::rules::marks::{as_json, is_written_by_others, prepared, probe_name, state_of};
+use crate::rules::waves::wave;
+
+impl Member {
+    /// Applies the objects that need it. If one fails, the others are still applied.
+    ///
+    /// # Errors
+    /// The cluster no longer accepts the credentials.
+    pub(crate) async fn apply_waves(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
+        let mut waves: Vec<u16> = items
+            .iter()
+            .filter(|item| is_due(item))
+            .map(|item| wave(item.id()))
+            .collect();
+        waves.sort_unstable();
+        waves.dedup();
+        for number in waves {
+            let batch: Vec<&mut Item<'_>> = items
+                .iter_mut()
+                .filter(|item| is_due(item) && wave(item.id()) == number)
+                .collect();
+            let requests = batch.iter().map(|item| self.apply(item, facts).boxed());
+            let answers = self.all(requests.collect()).await;
+            for (item, answer) in batch.into_iter().zip(answers) {
+                self.settle(item, answer, facts)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn settle(
+        &self,
+        item: &mut Item<'_>,
+        answer: Result<DynamicObject, Refusal>,
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
+            return Ok(());
+        };
+        match answer {
+            Ok(live) => {
+                let before = item.live.as_deref().map(state_of);
+                let changed = before.as_ref() != Some(&state_of(&live));
+                self.memory.applied(
+                    facts.work_name(),
+                    item.id(),
+                    item.state_of(&live),
+                    basis.put_back && changed,
+                    clock::monotonic(),
+                );
+                item.met = basis.absent && is_written_by_others(&live);
+                item.applied = true;
+                item.comparison = None;
+                item.took_fields = basis.takes_fields;
+                item.live = Some(Arc::new(live.clone()));
+                if let Some(kind) = &item.kind {
+                    self.watches.observe(kind, live);
+                }
+                Ok(())
+            }
+            Err(Refusal::Raced) => {
+                item.wait(
+                    "the object has changed or is being replaced on the cluster; the hub will retry".to_owned(),
+                );
+                Ok(())
+            }
+            Err(Refusal::Answer(error @ ApiError::Unauthorized(_))) => Err(error),
+            Err(Refusal::Answer(error)) => {
+                if is_unknown_kind(&error) {
+                    self.discovery.invalidate();
+                }
+                let message = explain(item.id(), &error);
+                self.failed(
+                    item,
+                    facts,
+                    ManifestReason::ManifestApplyFailed,
+                    &error,
+                    message,
+                );
+                Ok(())
+            }
+        }
+    }
+
+    async fn apply(&self, item: &Item<'_>, facts: &Facts) -> Result<DynamicObject, Refusal> {
+        let (Some(kind), Todo::Apply(basis)) =
+            (item.kind.as_ref().map(|kind| &kind.resource), &item.todo)
+        else {
+            return Err(Refusal::Raced);
+        };
+        let live = item.live.as_deref().filter(|_| !basis.absent);
+        let manifest = live.map_or_else(
+            || left_to_cluster(item.manifest, None, Extent::InManifest),
+            |live| item.manifest_for(live),
+        );
+        let mut object = prepared(&manifest, &facts.work)
+            .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
+        if item.is_conditional || matches!(manifest, Cow::Owned(_)) {
+            // The cluster may have changed the object since it was compared, or changed ignored fields again.
+            object.metadata.resource_version =
+                live.and_then(|live| live.metadata.resource_version.clone());
+        }
+        let application = Application {
+            kind,
+            id: item.id(),
+            object: &object,
+            live: item.live.as_deref(),
+            migration: basis.migration.as_ref(),
+            force: facts.takes_fields(),
+        };
+        let answer = self.overwrite(item, &application).await;
+        match (answer, live) {
+            (Err(Refusal::Answer(ApiError::Conflict(why))), _) if why.contains(MODIFIED) => {
+                Err(Refusal::Raced)
+            }
+            (Err(Refusal::Answer(error @ ApiError::Rejected(_))), Some(live))
+                if is_immutable(error.message()) =>
+            {
+                Err(match recreation(item, live, facts).await {
+                    Some(permit) => {
+                        self.delete_former(&application, (&permit, facts), error)
+                            .await
+                    }
+                    None => Refusal::Answer(error),
+                })
+            }
+            (answer, _) => answer,
+        }
+    }
+
+    /// Some fields can't be changed in an existing object, but can differ in a new one. This deletes the old object,
+    /// but only if the cluster would accept the new one. To find out, it sends a dry run with another name.
+    async fn delete_former(
+        &self,
+        application: &Application<'_>,
+        (permit, facts): (&Permit, &Facts),
+        refused: ApiError,
+    ) -> Refusal {
+        let mut probe = application.object.clone();
+        probe.metadata.name = Some(probe_name(application.id));
+        if self
+            .writer
+            .check_create_dyn(application.kind, &probe)
+            .await
+            .is_err()
+        {
+            return Refusal::Answer(refused);
+        }
+        match self.writer.delete(application.kind, permit).await {
+            Ok(()) => {
+                facts.demand.deleted(permit);
+                // The next look creates the new object.
+                Refusal::Raced
+            }
+            Err(error) => Refusal::Answer(error),
+        }
+    }
+}
+
+/// The permit to delete an object whose immutable field differs. Somebody must have replaced the hub's object since
+/// this one was applied. Jobs have their own rules ([`crate::pass::replace_jobs`]).
+async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Option<Permit> {
+    let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
+    let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
+    let is_replaced = !is_job(item.id())
+        && entry.uid == live.metadata.uid
+        && *applied != source.uid
+        && demand.is_replaced(item.id(), applied).await;
+    let (object, cause) = (as_json(live), is_replaced.then_some(Cause::Replaced));
+    let mut case = Case::new((item.id(), &object), demand.placement(), cause, &[]);
+    case.is_adopted = entry.origin != Some(Origin::Created);
+    case.is_kept |= windlass_render::deletion::is_kept(&item.manifest.object);
+    case.protection = demand.protection();
+    match decide(&case) {
+        Verdict::Delete(permit) => Some(permit),
+        _ => None,
+    }
+}
+
+/// How API servers report that an object no longer has the resourceVersion in a write.
+pub(crate) const MODIFIED: &str = "the object has been modified";
+
+/// Whether the server no longer knows a kind that it knew before.
+fn is_unknown_kind(error: &ApiError) -> bool {
+    matches!(error, ApiError::NotFound(message) if message.contains("could not find the requested resource"))
+}
+
+/// The server's message with the next step, and without secret values.
+pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
+    let message = error.message();
+    if quotes_a_secret(id, message) {
+        return "the manifest does not match the schema of a Secret; its values must be base64-encoded strings".to_owned();
+    }
+    match (error, &id.namespace) {
+        (ApiError::NotFound(_), Some(namespace)) if message.starts_with("namespaces ") => {
+            format!(
+                "namespace {namespace} does not exist on this cluster; place it too, or create it there"
+            )
+        }
+        (ApiError::Conflict(_), _) => {
+            format!(
+                "{message}; set serverSideApplyConfig.force to take over the fields, or remove them from the \
+                 manifest"
+            )
+        }
+        _ => with_advice(id, message, "the hub"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(kind: &str) -> ManifestId {
+        ManifestId {
+            version: "v1".into(),
+            kind: kind.into(),
+            namespace: Some("n".into()),
+            name: "a".into(),
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn messages_say_what_to_do_and_hold_no_secret() {
+        let typed = "failed to create typed patch object (n/a; /v1, Kind=Secret): .data.k: expected string, got 12345";
+        let rows = [
+            (
+                "ConfigMap",
+                ApiError::NotFound("namespaces \"n\" not found".into()),
+                "namespace n does not exist on this cluster; place it too, or create it there",
+            ),
+            (
+                "Secret",
+                ApiError::transient(typed),
+                "the manifest does not match the schema of a Secret; its values must be base64-encoded strings",
+            ),
+            (
+                "ConfigMap",
+                ApiError::Rejected("field is immutable".into()),
+                "field is immutable; delete the object on the cluster, and the hub will recreate it",
+            ),
+        ];
+        for (kind, error, expected) in rows {
+            assert_eq!(explain(&id(kind), &error), expected);
+        }
+    }
+}

@@ -1,0 +1,467 @@
+//! The state of one manifest during a pass.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::labels;
+use windlass_api::placement::ApplyStrategyType;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
+use windlass_cluster::discovery::KnownKind;
+use windlass_render::availability::assess;
+use windlass_render::deletion::Cause;
+use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
+use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
+use windlass_render::report::ManifestOutcome;
+use windlass_render::revision::{Record, Revision, text_of};
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+use windlass_status::kubefleet::manifest_hash;
+
+use crate::pass::outcome::{Desired, Outcome};
+use crate::removal::demand::{Alone, Demand};
+use crate::rules::field_path::Extent;
+use crate::rules::filled;
+use crate::rules::ignored::{self, Ignored};
+use crate::rules::inventory::{Inventory, digest_of};
+use crate::rules::jobs::JobState;
+use crate::rules::marks::{annotation, has_hash_of, state_of};
+use crate::watch::memory::Comparison;
+
+/// How long to wait for another object before the next look, if no change is reported.
+pub(crate) const WAIT: Duration = Duration::from_millis(500);
+
+/// Facts that all manifests of a pass share.
+pub(crate) struct Facts {
+    pub work: AppliedWork,
+    pub work_uid: String,
+    pub inventory: Inventory,
+    pub apply: EffectiveApply,
+    pub digest: Digest,
+    /// The version to deliver, if the caller tracks versions.
+    pub revision: Option<Revision>,
+    /// The existing objects were not placed by this placement.
+    pub is_taken: bool,
+    /// What all placements want on the cluster.
+    pub demand: Arc<dyn Demand>,
+}
+
+impl Facts {
+    pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
+        let status = work.status.as_ref();
+        let entries = status.and_then(|status| status.applied_resources.as_deref());
+        Self {
+            work_uid: work.uid().unwrap_or_default(),
+            inventory: Inventory::of(entries),
+            work,
+            apply: EffectiveApply::of(Some(&desired.strategy)),
+            digest: desired.digest,
+            revision,
+            is_taken: false,
+            demand: Alone::demand(
+                &desired.parent.placement,
+                Cause::Removed,
+                desired.is_protected,
+            ),
+        }
+    }
+
+    /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
+    /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
+    /// would not detect that the cluster has a later version.
+    pub fn record(&self) -> String {
+        let text = text_of(&self.work).unwrap_or_default();
+        let digest = self.digest.to_string();
+        let known = Record::parse(text);
+        let is_recorded = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
+        match &self.revision {
+            None => digest,
+            Some(_) if !self.is_taken && is_recorded => text.to_owned(),
+            Some(revision) => Record::new(Some(self.digest), revision).to_string(),
+        }
+    }
+
+    /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
+    /// earlier version.
+    pub fn begun(&self) -> Option<String> {
+        let Some(revision) = &self.revision else {
+            return text_of(&self.work).map(str::to_owned);
+        };
+        let mut record = Record::new(None, revision);
+        record.is_taking = self.is_taken;
+        Some(record.to_string())
+    }
+
+    /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
+    /// manifest, like a forced apply.
+    pub fn takes_fields(&self) -> bool {
+        self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
+    }
+
+    /// Name of the AppliedWork. Failures are stored under it.
+    pub fn work_name(&self) -> &str {
+        self.work.metadata.name.as_deref().unwrap_or_default()
+    }
+}
+
+/// What an item needs.
+pub(crate) enum Todo {
+    /// Nothing: it is up to date, or nothing can be done now.
+    Nothing,
+    /// The object itself must be read.
+    Read,
+    /// What it needs depends on how it differs from its manifest.
+    Compare,
+    /// It must be applied.
+    Apply(Basis),
+    /// It has drifted, and stays as it is. The origin must be recorded if the inventory lacks the object.
+    KeepDrift(Option<Origin>),
+}
+
+/// The starting point of an apply.
+#[derive(Default)]
+pub(crate) struct Basis {
+    /// The object does not exist.
+    pub absent: bool,
+    /// The origin to record first.
+    pub note: Option<Origin>,
+    /// A patch that first moves the ownership of fields to the hub.
+    pub migration: Option<json_patch::Patch>,
+    /// It reverts a change by somebody else.
+    pub put_back: bool,
+    /// Somebody had removed its owner reference.
+    pub disowned: bool,
+    /// The object already existed, and the hub takes over the manifest's fields.
+    pub takes_fields: bool,
+}
+
+/// See the module.
+pub(crate) struct Item<'a> {
+    pub ordinal: usize,
+    pub manifest: &'a Manifest,
+    pub ignored: Ignored,
+    /// How the object differs from the manifest, if they were compared.
+    pub comparison: Option<Comparison>,
+    /// The list in which the status shows the differences.
+    pub listed_as: Option<DiffKind>,
+    /// It may be applied only if the object is still as it was read.
+    pub is_conditional: bool,
+    /// The object lacks the hub's marks, but its changes matter.
+    pub is_unmarked: bool,
+    /// It is a Namespace that another placement owns ([`crate::pass::share`]).
+    pub is_shared: bool,
+    /// It is a Job that has run and was deleted.
+    pub deleted_job: Option<JobState>,
+    pub kind: Option<KnownKind>,
+    pub live: Option<Arc<DynamicObject>>,
+    pub todo: Todo,
+    /// It was applied in this pass.
+    pub applied: bool,
+    /// The object existed although the hub expected to create it.
+    pub met: bool,
+    /// Other managers lost the manifest's fields.
+    pub took_fields: bool,
+    pub problem: Option<Problem>,
+    /// When to look again even if nothing changes.
+    pub retry: Option<Duration>,
+    /// An error that may mean that the cluster is unreachable.
+    pub outage: bool,
+}
+
+/// The manifests of a desired state. If two are for the same object, the first one counts.
+pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
+    let mut seen: HashMap<ManifestId, usize> = HashMap::new();
+    let scaled = ignored::scaled(desired.manifests.iter().map(|manifest| &**manifest));
+    let mut items = Vec::with_capacity(desired.manifests.len());
+    for (ordinal, manifest) in desired.manifests.iter().enumerate() {
+        let mut item = Item {
+            ordinal,
+            manifest,
+            ignored: Ignored::of(manifest, &desired.ignored, &scaled),
+            comparison: None,
+            listed_as: None,
+            is_conditional: false,
+            is_unmarked: false,
+            is_shared: false,
+            deleted_job: None,
+            kind: None,
+            live: None,
+            todo: Todo::Nothing,
+            applied: false,
+            met: false,
+            took_fields: false,
+            problem: manifest.problem.clone(),
+            retry: None,
+            outage: false,
+        };
+        if item.problem.is_none() {
+            let first = *seen.entry(manifest.id.any_version()).or_insert(ordinal);
+            if first != ordinal {
+                let message = format!(
+                    "{} is in the placement more than once; the hub uses the one at position {first}",
+                    manifest.id
+                );
+                item.stop(ManifestReason::Duplicated, message, None);
+            }
+        }
+        if item.problem.is_none() && is_own(&manifest.id) {
+            let message = format!(
+                "{} is needed by the hub on the cluster and can't be placed; remove it from the placement",
+                manifest.id
+            );
+            item.stop(ManifestReason::ManifestApplyFailed, message, None);
+        }
+        if item.problem.is_none()
+            && let Some(message) = item.ignored.mistake()
+        {
+            item.stop(ManifestReason::ManifestApplyFailed, message, None);
+        }
+        items.push(item);
+    }
+    items
+}
+
+/// The result of a pass. `again` is when to retry for a reason other than an item.
+pub(crate) fn outcome(items: &[Item<'_>], again: Option<Duration>) -> Outcome {
+    Outcome {
+        manifests: items.iter().map(Item::outcome).collect(),
+        differences: items.iter().filter_map(Item::object_diff).collect(),
+        retry: items
+            .iter()
+            .filter_map(|item| item.retry)
+            .chain(again)
+            .min(),
+        ..Outcome::default()
+    }
+}
+
+impl Item<'_> {
+    /// Skips the item in this pass.
+    pub fn stop(&mut self, reason: ManifestReason, message: String, retry: Option<Duration>) {
+        self.problem = Some(Problem { reason, message });
+        self.todo = Todo::Nothing;
+        self.retry = retry;
+    }
+
+    /// Skips the item until another change has happened.
+    pub fn wait(&mut self, message: String) {
+        self.stop(ManifestReason::PreparingToProcess, message, Some(WAIT));
+    }
+
+    /// The manifest with the cluster's values in the fields that are left to it.
+    pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
+        self.ignored
+            .with_live_values(self.manifest, live, Extent::InManifest)
+    }
+
+    /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
+    pub fn needs_managers(&self) -> bool {
+        !self.ignored.managers.is_empty() || filled::needs_managers(self.manifest)
+    }
+
+    /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.
+    pub fn digest(&self) -> Digest {
+        self.ignored.digest(self.manifest.digest)
+    }
+
+    /// Whether an entry of the inventory records that this manifest was applied.
+    pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
+        digest_of(entry)
+            .is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
+    }
+
+    /// The digest for its entry. If drift is kept, the manifest's own digest comes first, so that other rules for
+    /// ignored fields don't look like another manifest.
+    pub fn record(&self, apply: EffectiveApply) -> String {
+        match apply.keeps_drift() && self.ignored.has_rules() {
+            true => format!("{}/{}", self.manifest.digest, self.digest()),
+            false => self.digest().to_string(),
+        }
+    }
+
+    /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
+    /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
+    pub fn was_applied_to(&self, live: &DynamicObject, facts: &Facts) -> bool {
+        let entry = facts.inventory.get(self.id());
+        has_hash_of(live, self.manifest)
+            || entry
+                .is_some_and(|entry| entry.uid == live.metadata.uid && self.is_recorded_in(entry))
+            || annotation(live, labels::SPEC_HASH)
+                .is_some_and(|hash| manifest_hash(&self.manifest.object).is(hash))
+    }
+
+    /// Identifies a state of the object together with its desired content.
+    pub fn state_of(&self, live: &DynamicObject) -> (String, String) {
+        let (uid, version) = state_of(live);
+        match self.ignored.has_rules() {
+            false => (uid, version),
+            true => (uid, format!("{version} {}", self.digest())),
+        }
+    }
+
+    pub fn id(&self) -> &ManifestId {
+        &self.manifest.id
+    }
+
+    pub fn is_namespace(&self) -> bool {
+        self.id().kind == "Namespace" && self.id().group.is_empty()
+    }
+
+    /// Its result.
+    pub fn outcome(&self) -> ManifestOutcome {
+        let live = self.live.as_deref();
+        let problem = self.problem.clone().or_else(|| self.drift_problem());
+        let available = live
+            .filter(|_| problem.is_none())
+            .map(|live| assess(self.id(), live));
+        ManifestOutcome {
+            id: self.id().clone(),
+            envelope: self.manifest.envelope.clone(),
+            problem,
+            available: available.or(self.deleted_job.map(JobState::availability)),
+            generation: live.and_then(|live| live.metadata.generation).unwrap_or(0),
+            live: None,
+        }
+    }
+
+    /// Drift is a problem only in the result. For the inventory, the manifest was applied.
+    fn drift_problem(&self) -> Option<Problem> {
+        let fields = self
+            .differences()
+            .filter(|_| matches!(self.todo, Todo::KeepDrift(_)))?;
+        Some(Problem {
+            reason: match fields.is_degraded {
+                true => ManifestReason::FoundDriftsInDegradedMode,
+                false => ManifestReason::FoundDrifts,
+            },
+            message: format!(
+                "it has drifted at {}; undo that on the cluster, change the object on the hub, or add the field to \
+                 ignoreDifferences",
+                fields.summary()
+            ),
+        })
+    }
+
+    /// The fields that differ, if it was compared and there are any.
+    pub fn differences(&self) -> Option<&Arc<FieldDiffs>> {
+        let fields = &self.comparison.as_ref()?.fields;
+        (!fields.is_empty()).then_some(fields)
+    }
+
+    /// Its entry for the lists of drifted and differing objects.
+    pub fn object_diff(&self) -> Option<ObjectDiff> {
+        let kind = self.listed_as?;
+        Some(ObjectDiff {
+            fields: match self.live {
+                Some(_) => {
+                    let fields = &self.comparison.as_ref()?.fields;
+                    (fields.is_degraded || !fields.is_empty()).then(|| Arc::clone(fields))?
+                }
+                None => Arc::new(FieldDiffs::missing()),
+            },
+            id: self.id().clone(),
+            envelope: self.manifest.envelope.clone(),
+            kind,
+            generation: self
+                .live
+                .as_ref()
+                .map(|live| live.metadata.generation.unwrap_or(0)),
+        })
+    }
+
+    /// The object on the member after it was applied.
+    pub fn applied_object(&self) -> Option<Arc<DynamicObject>> {
+        self.live.clone().filter(|_| self.problem.is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::ObjectKey;
+    use windlass_api::placement::ApplyStrategy;
+    use windlass_render::parent::Parent;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_first_of_two_counts() {
+        let object = |version: &str, name: &str| {
+            Arc::new(Manifest::of_snapshot(
+                json!({"apiVersion": format!("example.com/{version}"), "kind": "Thing",
+                "metadata": {"name": name}}),
+            ))
+        };
+        let nameless = Arc::new(Manifest::of_snapshot(
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {}}),
+        ));
+        let desired = Desired {
+            parent: Parent {
+                placement: ObjectKey::cluster("w"),
+                rival: None,
+            },
+            work_name: "w".into(),
+            work_namespace: "n".into(),
+            digest: Digest::of_bytes(b""),
+            strategy: ApplyStrategy::default(),
+            mirror: false,
+            ignored: Vec::new(),
+            is_protected: false,
+            manifests: [
+                object("v1", "a"),
+                object("v1", "b"),
+                object("v2", "a"),
+                Arc::clone(&nameless),
+                nameless,
+            ]
+            .into(),
+        };
+        let reasons: Vec<_> = items(&desired)
+            .iter()
+            .map(|item| item.problem.as_ref().map(|p| p.reason))
+            .collect();
+        let erred = Some(ManifestReason::DecodingErred);
+        assert_eq!(
+            reasons,
+            [None, None, Some(ManifestReason::Duplicated), erred, erred]
+        );
+    }
+
+    #[test]
+    fn what_the_hub_stands_on_is_refused_and_the_rest_is_not() {
+        let role = |name: &str| {
+            Arc::new(Manifest::of_snapshot(
+                json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
+                "metadata": {"name": name}}),
+            ))
+        };
+        let desired = Desired {
+            parent: Parent {
+                placement: ObjectKey::cluster("w"),
+                rival: None,
+            },
+            work_name: "w".into(),
+            work_namespace: "n".into(),
+            digest: Digest::of_bytes(b""),
+            strategy: ApplyStrategy::default(),
+            mirror: false,
+            ignored: Vec::new(),
+            is_protected: false,
+            manifests: [role("windlass-hub"), role("web")].into(),
+        };
+        let items = items(&desired);
+        let refused = items[0].problem.as_ref().unwrap();
+        assert_eq!(refused.reason, ManifestReason::ManifestApplyFailed);
+        assert!(
+            refused.message.starts_with("ClusterRole windlass-hub is "),
+            "{}",
+            refused.message
+        );
+        assert_eq!(items[1].problem, None);
+    }
+}

@@ -1,0 +1,217 @@
+//! Applies a manifest over whatever the cluster has, and removes the [`Additions`] that are in its way.
+//!
+//! Only the cluster knows which fields exclude each other, also in custom resources. So if it rejects an apply, dry
+//! runs find a smallest set of additions without which it accepts the manifest. The object is never recreated.
+
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
+use windlass_cluster::ApiError;
+use windlass_render::manifest::ManifestId;
+
+use crate::client::applier::{Application, Refusal};
+use crate::member::Member;
+use crate::pass::item::Item;
+use crate::rules::additions::{Additions, Path};
+use crate::rules::marks::as_json;
+use crate::rules::schema::Schema;
+use crate::rules::subset::lists_differ;
+
+/// A live object as the target of dry runs.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub kind: &'a ApiResource,
+    pub id: &'a ManifestId,
+    pub live: &'a DynamicObject,
+}
+
+/// How the cluster accepts a manifest that it has rejected.
+struct Room {
+    /// The additions to remove, besides the obsolete ones.
+    removed: Vec<Path>,
+    /// The object that results.
+    result: DynamicObject,
+}
+
+impl Member {
+    /// Applies an object. Without `force`, nothing of other managers is removed.
+    pub(crate) async fn overwrite(
+        &self,
+        item: &Item<'_>,
+        what: &Application<'_>,
+    ) -> Result<DynamicObject, Refusal> {
+        let Some(live) = what.live.filter(|_| what.force) else {
+            return self.applier.apply(what).await;
+        };
+        let additions = |live: &DynamicObject| {
+            Additions::of(item.manifest, what.object, live, &item.ignored.managers)
+        };
+        // The cache has no managed fields, which are also the only source of the keys of a custom resource's lists.
+        let needs_managers = live.metadata.managed_fields.is_none()
+            && (additions(live).exist
+                || !Schema::of(what.id).is_builtin()
+                    && lists_differ(&what.object.data, &live.data));
+        let read = match needs_managers {
+            true => Some(self.read_again(what).await?),
+            false => None,
+        };
+        let live = read.as_ref().unwrap_or(live);
+        let rejection = match self.apply_without(what, live, &additions(live), &[]).await {
+            Err(Refusal::Answer(error)) if may_be_a_clash(&error) => error,
+            answer => return answer,
+        };
+        let live = &self.read_again(what).await?;
+        let (kind, id, found) = (what.kind, what.id, additions(live));
+        match self.make_room(Subject { kind, id, live }, &found).await {
+            Ok(Some(Room { removed, .. })) if !removed.is_empty() => {
+                // The first attempt has done the migration.
+                let what = Application {
+                    migration: None,
+                    ..*what
+                };
+                self.apply_without(&what, live, &found, &removed).await
+            }
+            Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
+            _ => Err(Refusal::Answer(rejection)),
+        }
+    }
+
+    /// The object with its managed fields. For a conditional apply, it must not have changed.
+    async fn read_again(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
+        let (id, expected) = (what.id, &what.object.metadata.resource_version);
+        let live = self
+            .writer
+            .get_dyn(what.kind, id.namespace.as_deref(), &id.name);
+        let live = live.await?;
+        live.filter(|live| expected.is_none() || live.metadata.resource_version == *expected)
+            .ok_or(Refusal::Raced)
+    }
+
+    /// Applies an object, and removes its obsolete additions and `more`.
+    async fn apply_without(
+        &self,
+        what: &Application<'_>,
+        live: &DynamicObject,
+        additions: &Additions<'_>,
+        more: &[Path],
+    ) -> Result<DynamicObject, Refusal> {
+        let mut steps = what
+            .migration
+            .cloned()
+            .unwrap_or_else(|| if_unchanged(live));
+        let mut migrated = json!({"metadata": live.metadata});
+        json_patch::patch(&mut migrated, &steps).map_err(|_| Refusal::Raced)?;
+        let entries = migrated["metadata"]["managedFields"].as_array();
+        let entries = entries.map_or(&[][..], Vec::as_slice);
+        let Some(entries) = additions.seized(entries, more, &what.kind.api_version) else {
+            return self.applier.apply(what).await;
+        };
+        let step = json!({"op": "add", "path": "/metadata/managedFields", "value": entries});
+        steps.0.extend(serde_json::from_value(step).ok());
+        let what = Application {
+            migration: Some(&steps),
+            ..*what
+        };
+        self.applier.apply(&what).await
+    }
+
+    /// Finds the additions because of which the cluster rejects a manifest; none if they are not the cause.
+    async fn make_room(
+        &self,
+        subject: Subject<'_>,
+        additions: &Additions<'_>,
+    ) -> Result<Option<Room>, ApiError> {
+        let attempt = |removed| self.try_without(subject, additions, removed);
+        // Fields right below `spec` are often immutable, so the first attempt keeps them.
+        let all = &additions.removable;
+        let deep: Vec<Path> = all.iter().filter(|path| path.len() > 2).cloned().collect();
+        let has_more = deep.len() < all.len();
+        let mut found = attempt(deep).await?;
+        if found.is_none() && has_more {
+            found = attempt(all.clone()).await?;
+        }
+        let Some(mut room) = found else {
+            return Ok(None);
+        };
+        // Puts back as many as possible. One may need another, so this repeats until no more can return.
+        loop {
+            let before = room.removed.len();
+            let mut groups = vec![room.removed.clone()];
+            while let Some(mut group) = groups.pop().filter(|group| !group.is_empty()) {
+                let rest = room.removed.iter().filter(|path| !group.contains(path));
+                let rest: Vec<Path> = rest.cloned().collect();
+                match attempt(rest).await? {
+                    Some(smaller) => room = smaller,
+                    None if group.len() > 1 => {
+                        groups.extend([group.split_off(group.len() / 2), group]);
+                    }
+                    None => {}
+                }
+            }
+            if room.removed.len() == before {
+                return Ok(Some(room));
+            }
+        }
+    }
+
+    async fn try_without(
+        &self,
+        subject: Subject<'_>,
+        additions: &Additions<'_>,
+        removed: Vec<Path>,
+    ) -> Result<Option<Room>, ApiError> {
+        match self.try_patch(subject, additions.trial(&removed)).await {
+            Ok(result) => Ok(Some(Room { removed, result })),
+            Err(ApiError::Rejected(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The object as it would be after a patch. Fails with a conflict if it has changed since it was read.
+    pub(crate) async fn try_patch(
+        &self,
+        Subject { kind, id, live }: Subject<'_>,
+        patch: json_patch::Patch,
+    ) -> Result<DynamicObject, ApiError> {
+        let mut steps = if_unchanged(live);
+        steps.0.extend(patch.0);
+        self.writer
+            .check_json_patch_dyn(kind, id.namespace.as_deref(), &id.name, &steps)
+            .await
+    }
+
+    /// What [`Self::overwrite`] would make of an object, given the cluster's answer to a dry run of the plain apply.
+    pub(crate) async fn overwritten(
+        &self,
+        subject: Subject<'_>,
+        additions: &Additions<'_>,
+        answer: Result<Value, ApiError>,
+    ) -> Result<Value, ApiError> {
+        match answer {
+            Ok(mut result) => {
+                additions.remove_obsolete(&mut result);
+                Ok(result)
+            }
+            Err(rejection) if additions.exist && may_be_a_clash(&rejection) => {
+                let room = self.make_room(subject, additions).await?;
+                let room =
+                    room.filter(|room| !room.removed.is_empty() || !additions.obsolete.is_empty());
+                room.map(|room| as_json(&room.result)).ok_or(rejection)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// Whether fields that exclude each other may have caused an error. A policy that objects to somebody's sidecar is no
+/// reason to remove it.
+fn may_be_a_clash(error: &ApiError) -> bool {
+    let denials = [" is forbidden: ", " denied the request"];
+    matches!(error, ApiError::Rejected(why) if !denials.iter().any(|words| why.contains(words)))
+}
+
+/// A patch that changes nothing, and fails if the object has changed.
+fn if_unchanged(live: &DynamicObject) -> json_patch::Patch {
+    let version = &live.metadata.resource_version;
+    let test = json!([{"op": "test", "path": "/metadata/resourceVersion", "value": version}]);
+    serde_json::from_value(test).unwrap_or_default()
+}

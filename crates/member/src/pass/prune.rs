@@ -1,0 +1,219 @@
+//! Removes the objects that a new version drops. This is the last step of a pass, so that the old version keeps
+//! running if the cluster refuses the new one.
+
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::work::AppliedResourceMeta;
+use windlass_cluster::ApiError;
+use windlass_render::availability::{Availability, has_earlier_pods};
+use windlass_render::deletion::{Rollout, holds_data, is_workload};
+use windlass_render::manifest::ManifestId;
+
+use crate::member::Member;
+use crate::pass::item::{Facts, Item, WAIT};
+use crate::removal::remover::{Fate, Removed, Task};
+use crate::rules::inventory::id_of;
+
+impl Member {
+    /// Removes objects that are no longer desired. Returns those that can't be removed yet, and when to try again.
+    pub(crate) async fn prune(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &mut Facts,
+    ) -> Result<Removed, ApiError> {
+        // The inventory may refer to an object that can't be read, so nothing is removed
+        // (docs/design.md#no-deletion-in-doubt).
+        let is_unreadable = |item: &Item<'_>| {
+            let problem = item.manifest.problem.as_ref();
+            problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
+        };
+        let surplus = facts.inventory.surplus(items.iter().map(Item::id));
+        if surplus.is_empty() || items.iter().any(is_unreadable) {
+            return Ok(Removed::default());
+        }
+        let task = Task {
+            work: &facts.work,
+            // If this placement does not select an object that another one placed, that proves nothing.
+            fate: match facts.is_taken {
+                true => Fate::Released,
+                false => Fate::Pruned(&*facts.demand, rollout(items)),
+            },
+            about: facts.digest,
+        };
+        let removed = match self.remove_entries(&surplus, task).await {
+            Err(error @ ApiError::Unauthorized(_)) => return Err(error),
+            Err(error) => {
+                self.answers().await?;
+                return Ok(Removed {
+                    waits: vec![error.message().to_owned()],
+                    retry: Some(error.retry_after().unwrap_or(WAIT)),
+                    ..Removed::default()
+                });
+            }
+            Ok(removed) => removed,
+        };
+        facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
+        let left = facts.inventory.surplus(items.iter().map(Item::id));
+        for item in items {
+            self.name_obstacle(item, &left);
+        }
+        Ok(removed)
+    }
+
+    /// Adds to the message of a refused object which dropped object may be in its way.
+    fn name_obstacle(&self, item: &mut Item<'_>, left: &[AppliedResourceMeta]) {
+        let refused = item.problem.as_mut();
+        let (Some(problem), Some(kind)) = (refused, &item.kind) else {
+            return;
+        };
+        if problem.reason != ManifestReason::ManifestApplyFailed {
+            return;
+        }
+        let new = &item.manifest.id;
+        let same_kind = left
+            .iter()
+            .map(id_of)
+            .filter(|old| old.kind == new.kind && old.group == new.group);
+        let mut advice = same_kind.filter_map(|old| {
+            let live = self.watches.get(kind, &old)?;
+            obstacle(&problem.message, new, (&old, &live))
+        });
+        if let Some(advice) = advice.next() {
+            problem.message = format!("{}; {advice}", problem.message);
+        }
+    }
+}
+
+/// How far the desired state has got.
+fn rollout(items: &[Item<'_>]) -> Rollout {
+    // The first manifest of a duplicate counts.
+    let is_refused = |item: &Item<'_>| {
+        let problem = item.problem.as_ref();
+        problem.is_some_and(|problem| problem.reason != ManifestReason::Duplicated)
+    };
+    let is_unavailable = |item: &Item<'_>| {
+        let available = item.outcome().available;
+        is_workload(item.id())
+            && matches!(
+                available,
+                Some(Availability::NotYet(_) | Availability::Failed(_))
+            )
+    };
+    // A workload that keeps its drift may still use the dropped objects.
+    let has_drifted = |item: &Item<'_>| {
+        is_workload(item.id()) && item.problem.is_none() && item.outcome().problem.is_some()
+    };
+    // So may the Pods that OnDelete or a partition leaves.
+    let is_mixed = |item: &Item<'_>| {
+        let live = item.live.as_deref();
+        live.is_some_and(|live| has_earlier_pods(item.id(), live))
+    };
+    if items.iter().any(is_refused) {
+        Rollout::Applying
+    } else if items
+        .iter()
+        .any(|item| is_unavailable(item) || has_drifted(item) || is_mixed(item))
+    {
+        Rollout::Applied
+    } else {
+        Rollout::Available
+    }
+}
+
+/// The way out, if a refusal shows that a dropped object has what the new one needs.
+fn obstacle(
+    refusal: &str,
+    new: &ManifestId,
+    (old, live): (&ManifestId, &DynamicObject),
+) -> Option<String> {
+    let ports = live.data["spec"]["ports"].as_array().into_iter().flatten();
+    let mut ports = ports.filter_map(|port| port["nodePort"].as_i64());
+    let what = if refusal.contains("port is already allocated") {
+        let port = ports.find(|port| refusal.contains(&format!(" {port}:")))?;
+        format!("has node port {port}. Choose another port")
+    } else if refusal.contains("exceeded quota") && old.namespace == new.namespace {
+        "counts against the quota. Raise the quota".to_owned()
+    } else if refusal.contains("already") && refusal.contains(&old.name) {
+        "may be in its way. Remove the conflict".to_owned()
+    } else {
+        return None;
+    };
+    let data = if holds_data(old, &live.data) {
+        ", which deletes its data"
+    } else {
+        ""
+    };
+    let namespace = old.namespace.as_ref().map(|name| format!(" -n {name}"));
+    Some(format!(
+        "{old}, which this version drops, stays until the version is applied, and {what}, or delete it on the \
+         cluster{data}: kubectl delete {} {}{}",
+        old.kind.to_lowercase(),
+        old.name,
+        namespace.unwrap_or_default()
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_render::manifest::Manifest;
+
+    use super::*;
+
+    #[test]
+    fn a_dropped_object_is_named_only_if_it_is_in_the_way() {
+        let port = |port| {
+            format!(
+                "spec.ports[0].nodePort: Invalid value: {port}: provided port is already allocated"
+            )
+        };
+        let quota = || "exceeded quota: q".to_owned();
+        let rows = [
+            (
+                "Service",
+                port(30080),
+                "n",
+                Some(
+                    "node port 30080. Choose another port, or delete it on the cluster: kubectl delete service old -n n",
+                ),
+            ),
+            ("Service", port(30081), "n", None),
+            (
+                "PersistentVolumeClaim",
+                quota(),
+                "n",
+                Some("Raise the quota, or delete it on the cluster, which deletes its data"),
+            ),
+            ("PersistentVolumeClaim", quota(), "other", None),
+            (
+                "Ingress",
+                "host is already defined in ingress n/old".to_owned(),
+                "n",
+                Some("may be in its way"),
+            ),
+            ("Service", "denied by a policy".to_owned(), "n", None),
+        ];
+        for (kind, refusal, namespace, expected) in rows {
+            let object = json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "old", "namespace": "n"},
+                "spec": {"ports": [{"nodePort": 30080}]}});
+            let old = Manifest::of_snapshot(object.clone()).id;
+            let new = ManifestId {
+                name: "new".into(),
+                namespace: Some(namespace.into()),
+                ..old.clone()
+            };
+            let advice = obstacle(
+                &refusal,
+                &new,
+                (&old, &serde_json::from_value(object).unwrap()),
+            );
+            assert_eq!(advice.is_some(), expected.is_some(), "{refusal}");
+            assert!(
+                advice
+                    .unwrap_or_default()
+                    .contains(expected.unwrap_or_default()),
+                "{refusal}"
+            );
+        }
+    }
+}

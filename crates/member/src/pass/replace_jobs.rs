@@ -1,0 +1,181 @@
+//! Replaces Jobs whose Pod template has changed, because a cluster refuses to update it. The first matching row counts:
+//!
+//! | the Job on the cluster | what happens |
+//! |---|---|
+//! | isn't the placement's, or has this manifest already | the usual apply |
+//! | can be updated | the usual apply, which doesn't run it again |
+//! | must stay ([`decide`]) | the usual apply, which reports the refusal |
+//! | has a successor that the cluster would reject | that is reported |
+//! | has the template that its successor would get | the usual apply, which reports the refusal |
+//! | has not finished | it waits |
+//! | any other | it is deleted, and the next pass creates its successor |
+
+use std::time::Duration;
+
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
+use windlass_api::conditions::ManifestReason;
+use windlass_api::work::Origin;
+use windlass_cluster::ApiError;
+use windlass_render::availability::holds;
+use windlass_render::deletion::{Case, Cause, Hold, Verdict, decide, is_job, is_kept};
+use windlass_render::immutable::is_immutable;
+use windlass_render::manifest::Manifest;
+
+use crate::client::applier::repeats_a_key;
+use crate::member::Member;
+use crate::pass::item::{Facts, Item, Todo};
+use crate::rules::marks::{as_json, has_hash_of, is_owned_by, prepared, probe_name};
+use crate::rules::subset::first_difference;
+
+/// The watch reports the end of a Job, so this look is only a fallback.
+const LOOK_AGAIN: Duration = Duration::from_secs(30);
+
+/// Labels that the server adds to a Job's template. Their values must be those of the Job.
+const GENERATED: [&str; 4] = [
+    "job-name",
+    "controller-uid",
+    "batch.kubernetes.io/job-name",
+    "batch.kubernetes.io/controller-uid",
+];
+
+/// What happens to a Job that must be applied.
+enum Step {
+    Apply,
+    Wait,
+    Deleted,
+    /// The cluster would reject its successor.
+    Rejected(ApiError),
+}
+
+impl Member {
+    /// See the module.
+    ///
+    /// # Errors
+    /// The cluster no longer accepts the credentials.
+    pub(crate) async fn replace_jobs(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        let is_due = |item: &Item<'_>| is_job(item.id()) && matches!(item.todo, Todo::Apply(_));
+        for item in items.iter_mut().filter(|item| is_due(item)) {
+            let (error, what) = match self.replace_job(item, facts).await {
+                Ok(Step::Apply) => continue,
+                Ok(Step::Wait) => {
+                    let why = "its Pod template has changed, and the hub will replace the Job once it has finished; \
+                               to replace it now, delete it on the cluster";
+                    let reason = ManifestReason::PreparingToProcess;
+                    item.stop(reason, why.to_owned(), Some(LOOK_AGAIN));
+                    continue;
+                }
+                Ok(Step::Deleted) => {
+                    item.wait("its Pod template has changed, so the hub replaces it".to_owned());
+                    continue;
+                }
+                Ok(Step::Rejected(error)) => (error, "the cluster would reject the new Job"),
+                Err(error @ ApiError::Unauthorized(_)) => return Err(error),
+                Err(error) => (error, "replacing the Job failed"),
+            };
+            let why = error
+                .message()
+                .replace(&probe_name(item.id()), &item.id().name);
+            let reason = ManifestReason::ManifestApplyFailed;
+            self.failed(item, facts, reason, &error, format!("{what}: {why}"));
+        }
+        Ok(())
+    }
+
+    async fn replace_job(&self, item: &Item<'_>, facts: &Facts) -> Result<Step, ApiError> {
+        let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
+            return Ok(Step::Apply);
+        };
+        if has_hash_of(live, item.manifest) || !is_owned_by(live, &facts.work_uid) {
+            return Ok(Step::Apply);
+        }
+        let (kind, manifest) = (&kind.resource, item.manifest_for(live));
+        let Some(object) = prepared(&manifest, &facts.work) else {
+            return Ok(Step::Apply);
+        };
+        let is_refused = match self.writer.check_apply_dyn(kind, &object, true).await {
+            Err(error) if repeats_a_key(&error) => template_differs(&manifest, live),
+            Err(error @ ApiError::Rejected(_)) => is_immutable(error.message()),
+            Err(error @ ApiError::Unauthorized(_)) => return Err(error),
+            _ => false,
+        };
+        let permit = match verdict(item, live, facts) {
+            Verdict::Delete(permit) if is_refused => Some(permit),
+            Verdict::Hold(Hold::Dependents) if is_refused => None,
+            _ => return Ok(Step::Apply),
+        };
+        match self.template_of_successor(kind, item, object).await {
+            Ok(new) if new == template(&live.data) => return Ok(Step::Apply),
+            Ok(_) => {}
+            Err(error @ ApiError::Rejected(_)) => return Ok(Step::Rejected(error)),
+            Err(error) => return Err(error),
+        }
+        let Some(permit) = permit else {
+            return Ok(Step::Wait);
+        };
+        self.writer.delete(kind, &permit).await?;
+        facts.demand.deleted(&permit);
+        Ok(Step::Deleted)
+    }
+
+    /// The template after the cluster's defaults and webhooks, from a dry run. A webhook that rewrites the image of new
+    /// Jobs makes the cluster refuse every update, although the template is the same.
+    async fn template_of_successor(
+        &self,
+        kind: &ApiResource,
+        item: &Item<'_>,
+        mut probe: DynamicObject,
+    ) -> Result<Value, ApiError> {
+        probe.metadata.name = Some(probe_name(item.id()));
+        if probe.data["spec"]["manualSelector"] != true {
+            remove_generated(probe.data.pointer_mut("/spec/template"));
+        }
+        match self.writer.check_apply_dyn(kind, &probe, true).await {
+            Err(error) if repeats_a_key(&error) => {
+                self.writer.check_create_dyn(kind, &probe).await?;
+                Ok(template(&probe.data))
+            }
+            created => Ok(template(&created?.data)),
+        }
+    }
+}
+
+fn verdict(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Verdict {
+    let (object, demand) = (as_json(live), &facts.demand);
+    let origin = facts
+        .inventory
+        .get(item.id())
+        .and_then(|entry| entry.origin);
+    let cause = Some(Cause::Replaced);
+    let mut case = Case::new((item.id(), &object), demand.placement(), cause, &[]);
+    case.is_adopted = origin != Some(Origin::Created);
+    case.is_kept |= is_kept(&item.manifest.object);
+    case.protection = demand.protection();
+    case.has_dependents = !holds(live, "Complete") && !holds(live, "Failed");
+    decide(&case)
+}
+
+/// For Jobs that the server can't apply, and so can't compare.
+fn template_differs(manifest: &Manifest, live: &DynamicObject) -> bool {
+    let mut only = manifest.clone();
+    only.object = json!({"spec": {"template": manifest.object["spec"]["template"]}});
+    first_difference(&only, live).is_some()
+}
+
+/// A Job's template, without what is specific to one Job.
+fn template(job: &Value) -> Value {
+    let mut template = job["spec"]["template"].clone();
+    remove_generated(Some(&mut template));
+    template
+}
+
+fn remove_generated(template: Option<&mut Value>) {
+    let labels = template.and_then(|template| template.pointer_mut("/metadata/labels"));
+    if let Some(labels) = labels.and_then(Value::as_object_mut) {
+        labels.retain(|key, _| !GENERATED.contains(&key.as_str()));
+    }
+}

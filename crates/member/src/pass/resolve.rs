@@ -1,0 +1,125 @@
+//! Finds the kind of each manifest on the cluster.
+
+use serde_json::Value;
+use windlass_api::conditions::ManifestReason;
+use windlass_cluster::{ApiError, clock};
+use windlass_render::manifest::{Manifest, ManifestId, Problem};
+
+use crate::member::{Member, gvk_of};
+use crate::pass::item::{Facts, Item};
+
+impl Member {
+    /// Looks up the API resources of the kinds.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    pub(crate) async fn resolve(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        let crds: Vec<&Manifest> = items
+            .iter()
+            .map(|item| item.manifest)
+            .filter(|m| m.id.kind == "CustomResourceDefinition")
+            .collect();
+        for item in items.iter_mut().filter(|item| item.problem.is_none()) {
+            let id = item.manifest.id.clone();
+            match self.discovery.kind(&gvk_of(&id)).await? {
+                None if crds.iter().any(|crd| defines(crd, &id)) => {
+                    item.wait(format!(
+                        "waiting for the kind {} to be established on the cluster",
+                        id.kind
+                    ));
+                }
+                None => {
+                    let version = id.api_version();
+                    let message = format!(
+                        "this cluster has no kind {} in {version}; install it there, or place its \
+                         CustomResourceDefinition too",
+                        id.kind
+                    );
+                    self.set_aside(
+                        item,
+                        facts,
+                        Problem {
+                            reason: ManifestReason::DecodingErred,
+                            message,
+                        },
+                    );
+                }
+                Some(known) if known.namespaced != id.namespace.is_some() => {
+                    let message = if known.namespaced {
+                        format!(
+                            "{} is namespaced, but the manifest has no namespace",
+                            id.kind
+                        )
+                    } else {
+                        format!(
+                            "{} is cluster-scoped; remove the namespace from the manifest",
+                            id.kind
+                        )
+                    };
+                    item.stop(ManifestReason::ManifestApplyFailed, message, None);
+                }
+                Some(known) => item.kind = Some(known),
+            }
+        }
+        Ok(())
+    }
+
+    /// Skips an item that only another change can fix. It is retried at longer and longer intervals.
+    pub(crate) fn set_aside(&self, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
+        let about = item.manifest.digest;
+        let now = clock::monotonic();
+        let work = facts.work_name();
+        let wait = match self.memory.held(work, item.id(), about, now) {
+            Some((_, left)) => left,
+            None => self
+                .memory
+                .failed(work, item.id(), about, &problem, None, now),
+        };
+        item.stop(problem.reason, problem.message, Some(wait));
+    }
+}
+
+/// Whether a manifest is the CustomResourceDefinition of that kind in that version.
+pub(crate) fn defines(crd: &Manifest, id: &ManifestId) -> bool {
+    let text = |pointer: &str| crd.object.pointer(pointer).and_then(Value::as_str);
+    let versions = crd
+        .object
+        .pointer("/spec/versions")
+        .and_then(Value::as_array);
+    text("/spec/group") == Some(&id.group)
+        && text("/spec/names/kind") == Some(&id.kind)
+        && versions
+            .into_iter()
+            .flatten()
+            .any(|version| version["name"] == id.version.as_str() && version["served"] != false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_crd_defines_the_versions_that_it_serves() {
+        let crd = Manifest::of_snapshot(json!({
+            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": {"name": "things.example.com"},
+            "spec": {"group": "example.com", "names": {"kind": "Thing"},
+                     "versions": [{"name": "v1", "served": true}, {"name": "v2", "served": false}]}}));
+        let id = |group: &str, version: &str, kind: &str| ManifestId {
+            group: group.into(),
+            version: version.into(),
+            kind: kind.into(),
+            ..Default::default()
+        };
+        assert!(defines(&crd, &id("example.com", "v1", "Thing")));
+        assert!(!defines(&crd, &id("example.com", "v2", "Thing")));
+        assert!(!defines(&crd, &id("example.com", "v3", "Thing")));
+        assert!(!defines(&crd, &id("example.org", "v1", "Thing")));
+        assert!(!defines(&crd, &id("example.com", "v1", "Other")));
+    }
+}

@@ -1,0 +1,246 @@
+//! A Namespace that several placements place. The first one owns it, and hands it over when it leaves.
+//!
+//! The others share it. Each adds the labels and annotations that the Namespace lacks, and records them in an
+//! annotation, so that they are removed again. If a value differs, that of the owner stays, and the other placement
+//! reports drift. It does not fail: during a change, two placements would otherwise wait for each other's rollout.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::labels;
+use windlass_cluster::ApiError;
+use windlass_render::differences::DiffKind;
+use windlass_status::digest::Digest;
+
+use crate::member::Member;
+use crate::pass::item::{Facts, Item};
+use crate::rules::changed_fields::{between, comparable};
+use crate::rules::marks::{Marks, as_json, is_owned_by, marked};
+use crate::watch::memory::Comparison;
+
+type Pairs = BTreeMap<String, String>;
+
+/// The keys that a placement has added.
+#[derive(Default, Deserialize, Serialize)]
+struct Added {
+    work: String,
+    labels: Vec<String>,
+    annotations: Vec<String>,
+}
+
+/// The labels and annotations of a Namespace.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Metadata {
+    labels: Pairs,
+    annotations: Pairs,
+}
+
+impl Metadata {
+    fn of(object: &DynamicObject) -> Self {
+        Self {
+            labels: object.labels().clone(),
+            annotations: object.annotations().clone(),
+        }
+    }
+
+    /// Removes what the matching AppliedWorks have added, except keys of `wanted`. Returns all keys that they added.
+    fn withdraw(&mut self, wanted: &Self, matches: impl Fn(&str) -> bool) -> Added {
+        let mut all = Added::default();
+        self.annotations.retain(|key, text| {
+            let record = key
+                .starts_with(labels::SHARED_BY)
+                .then(|| serde_json::from_str::<Added>(text).ok());
+            let Some(added) = record.flatten().filter(|added| matches(&added.work)) else {
+                return true;
+            };
+            all.labels.extend(added.labels);
+            all.annotations.extend(added.annotations);
+            false
+        });
+        self.labels
+            .retain(|key, _| wanted.labels.contains_key(key) || !all.labels.contains(key));
+        self.annotations.retain(|key, _| {
+            wanted.annotations.contains_key(key) || !all.annotations.contains(key)
+        });
+        all
+    }
+
+    /// The metadata with the additions of a placement that shares the Namespace.
+    fn shared(mut self, wanted: &Self, work: &str) -> Self {
+        let before = self.withdraw(wanted, |other| other == work);
+        let added = Added {
+            work: work.to_owned(),
+            labels: add(&mut self.labels, &wanted.labels, &before.labels),
+            annotations: add(
+                &mut self.annotations,
+                &wanted.annotations,
+                &before.annotations,
+            ),
+        };
+        if !added.labels.is_empty() || !added.annotations.is_empty() {
+            let hash = Digest::of_bytes(work.as_bytes()).to_string();
+            let key = format!("{}{}", labels::SHARED_BY, &hash[..8]);
+            self.annotations.insert(key, json!(added).to_string());
+        }
+        self
+    }
+}
+
+/// Adds the missing pairs. Returns their keys, and those that were added before and still have the wanted value. A
+/// value is never changed, because the owner may want it by now: it is removed, and the next pass adds it if the owner
+/// has not.
+fn add(live: &mut Pairs, wanted: &Pairs, before: &[String]) -> Vec<String> {
+    let mut added = Vec::new();
+    for (key, value) in wanted {
+        match live.get(key) {
+            None => drop(live.insert(key.clone(), value.clone())),
+            Some(found) if before.contains(key) && found == value => {}
+            Some(_) if before.contains(key) => {
+                live.remove(key);
+                continue;
+            }
+            Some(_) => continue,
+        }
+        added.push(key.clone());
+    }
+    added
+}
+
+impl Member {
+    /// Updates the Namespaces that this placement shares, and removes outdated additions from those that it owns.
+    pub(crate) async fn share(
+        &self,
+        items: &mut [Item<'_>],
+        facts: &Facts,
+    ) -> Result<(), ApiError> {
+        for item in items
+            .iter_mut()
+            .filter(|item| item.is_namespace() && item.problem.is_none())
+        {
+            match self.share_one(item, facts).await {
+                Ok(()) => {}
+                Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => {
+                    item.wait(
+                        "the Namespace has changed on the cluster; the hub will retry".to_owned(),
+                    );
+                }
+                Err(error @ ApiError::Unauthorized(_)) => return Err(error),
+                Err(error) => {
+                    let message = error.message().to_owned();
+                    self.failed(
+                        item,
+                        facts,
+                        ManifestReason::ManifestApplyFailed,
+                        &error,
+                        message,
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn share_one(&self, item: &mut Item<'_>, facts: &Facts) -> Result<(), ApiError> {
+        let (Some(mut live), Some(kind)) = (item.live.clone(), &item.kind) else {
+            return Ok(());
+        };
+        let has_additions = || {
+            live.annotations()
+                .keys()
+                .any(|key| key.starts_with(labels::SHARED_BY))
+        };
+        if !(item.is_shared || has_additions() && is_owned_by(&live, &facts.work_uid)) {
+            return Ok(());
+        }
+        let (work, id) = (facts.work_name(), item.id());
+        let manifest = item.manifest_for(&live);
+        let wanted = marked(&manifest.object, &Marks::default());
+        let wanted = wanted.as_ref().map(Metadata::of).unwrap_or_default();
+        let now = Metadata::of(&live);
+        let mut next = now.clone();
+        if item.is_shared {
+            next = next.shared(&wanted, work);
+        } else {
+            next.withdraw(&wanted, |other| other == work || !self.has_work(other));
+        }
+        if next != now {
+            self.may_write().await?;
+            // The cache omits some annotations, so the patch names only the keys that change.
+            let document = |of: &Metadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
+            let mut patch = json_patch::diff(&document(&now), &document(&next));
+            let version = json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.resource_version()});
+            patch.0.splice(0..0, serde_json::from_value(version).ok());
+            let patched = self
+                .writer
+                .json_patch_dyn(&kind.resource, None, &id.name, &patch);
+            live = Arc::new(patched.await?);
+        }
+        if item.is_shared {
+            let (hub, member) = (
+                comparable(&manifest, &manifest.object),
+                comparable(&manifest, &as_json(&live)),
+            );
+            let mut fields = between(id, &hub, &member);
+            fields.listed.retain(|field| field.value_in_hub.is_some());
+            let inputs = manifest.digest;
+            item.comparison = Some(Comparison {
+                inputs,
+                fields: Arc::new(fields),
+            });
+            item.listed_as = Some(DiffKind::Drift);
+        }
+        item.live = Some(live);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn labelled(pairs: &[(&str, &str)]) -> Metadata {
+        let pairs = pairs
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        Metadata {
+            labels: pairs.collect(),
+            ..Metadata::default()
+        }
+    }
+
+    #[test]
+    fn a_placement_adds_missing_labels_and_changes_none() {
+        let wanted = labelled(&[("team", "b"), ("mesh", "on")]);
+        let shared = labelled(&[("team", "a")]).shared(&wanted, "b");
+        assert_eq!(
+            shared.labels,
+            labelled(&[("team", "a"), ("mesh", "on")]).labels
+        );
+        assert_eq!(shared.clone().shared(&wanted, "b"), shared);
+    }
+
+    #[test]
+    fn an_added_label_follows_the_manifest() {
+        let owned = labelled(&[("team", "a")]);
+        let shared = owned.clone().shared(&labelled(&[("mesh", "on")]), "b");
+        assert_eq!(shared.clone().shared(&Metadata::default(), "b"), owned);
+        let changed = labelled(&[("mesh", "off")]);
+        let twice = shared.shared(&changed, "b").shared(&changed, "b");
+        assert_eq!(twice.labels["mesh"], "off");
+    }
+
+    #[test]
+    fn the_owner_removes_additions_of_a_placement_that_has_left() {
+        let mut live = Metadata::default().shared(&labelled(&[("mesh", "on"), ("team", "a")]), "b");
+        let owned = labelled(&[("team", "a")]);
+        live.withdraw(&owned, |work| work == "c");
+        assert_eq!(live.labels.len(), 2);
+        live.withdraw(&owned, |work| work == "b");
+        assert_eq!(live, owned);
+    }
+}

@@ -1,0 +1,396 @@
+//! Finds out what would be deleted together with a Namespace or CustomResourceDefinition
+//! (docs/design.md#created-and-adopted-objects).
+
+use std::collections::BTreeSet;
+
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
+use kube::{Api, Client, ResourceExt};
+use parking_lot::Mutex;
+use serde_json::Value;
+use windlass_api::labels;
+use windlass_cluster::discovery::AllKinds;
+use windlass_cluster::{ApiError, Discovery};
+use windlass_render::deletion::{Contents, keeps};
+use windlass_render::manifest::ManifestId;
+
+use crate::member::Member;
+use crate::rules::marks::{OWNER_KIND, annotation};
+
+/// Objects per page of a list.
+const PAGE: u32 = 500;
+
+/// Who asks about the contents of a container.
+struct Asker<'a> {
+    work_uid: &'a str,
+    /// Its placement stays on the cluster, so it still wants the objects that it owns.
+    goes_on: bool,
+    /// The container may be deleted with the objects of others, except those of other placements.
+    may_cascade: bool,
+    /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
+    inside: BTreeSet<(String, String)>,
+}
+
+/// What an object means for its container.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Weight {
+    Nothing,
+    Foreign,
+    Placed,
+    Staying,
+}
+
+impl Member {
+    /// The contents of a Namespace or CRD, for the AppliedWork with that UID. `goes_on`: its placement stays on the
+    /// cluster.
+    ///
+    /// # Errors
+    /// The contents are unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
+    pub(crate) async fn contents(
+        &self,
+        id: &ManifestId,
+        live: &DynamicObject,
+        (work_uid, goes_on): (&str, bool),
+    ) -> Result<Contents, ApiError> {
+        let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
+        let client = self.writer.client();
+        let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
+        let mut asker = Asker {
+            work_uid,
+            goes_on,
+            may_cascade,
+            inside: BTreeSet::new(),
+        };
+        let kinds: Vec<ApiResource> = if namespace.is_some() {
+            asker.inside.insert((String::new(), "Namespace".to_owned()));
+            let mut all = all_kinds(&self.discovery).await?;
+            // The annotation is also the way out if the server of some API is gone for good.
+            all.silent.retain(|_| !may_cascade);
+            namespaced_kinds(all)?
+        } else {
+            kind_of_crd(live).into_iter().collect()
+        };
+        asker.inside.extend(
+            kinds
+                .iter()
+                .map(|kind| (kind.group.clone(), kind.kind.clone())),
+        );
+        let found = Mutex::new(Contents::Nothing);
+        for kind in &kinds {
+            let api = match namespace {
+                Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+                None => Api::all_with(client.clone(), kind),
+            };
+            let stays = |object: &Metadata| {
+                let weight = asker.weigh(&kind.kind, object);
+                let name = || format!("{} {}", kind.kind, place_of(object, namespace));
+                let mut found = found.lock();
+                match (weight, &*found) {
+                    (Weight::Foreign, Contents::Nothing) => *found = Contents::Foreign(name()),
+                    (Weight::Placed, Contents::Nothing | Contents::Foreign(_)) => {
+                        *found = Contents::Placed(name());
+                    }
+                    _ => {}
+                }
+                weight == Weight::Staying
+            };
+            match first_where(&api, kind, stays).await {
+                Ok(Some(_)) => return Ok(Contents::Staying),
+                Err(error) if error.is_outage() || !may_cascade => return Err(error),
+                Ok(None) | Err(_) => {}
+            }
+        }
+        Ok(found.into_inner())
+    }
+}
+
+impl Asker<'_> {
+    fn weigh(&self, kind: &str, object: &Metadata) -> Weight {
+        let owners = object.owner_references();
+        let is_alive = object.metadata.deletion_timestamp.is_none();
+        if owners.iter().any(|owner| owner.uid == self.work_uid) {
+            return if self.goes_on && is_alive {
+                Weight::Staying
+            } else {
+                Weight::Nothing
+            };
+        }
+        let is_inside = |api_version: &str, kind: &str| {
+            let group = api_version.split_once('/').map_or("", |(group, _)| group);
+            self.inside.contains(&(group.to_owned(), kind.to_owned()))
+                || is_made_by_the_cluster(group, kind)
+        };
+        let is_owned_outside = owners
+            .iter()
+            .any(|owner| owner.kind == OWNER_KIND || !is_inside(&owner.api_version, &owner.kind));
+        let is_kept = keeps(|key| object.annotations().get(key).map(String::as_str));
+        if !is_owned_outside && !is_somebodys_own(kind, object) {
+            Weight::Nothing
+        } else if is_alive && is_kept {
+            Weight::Staying
+        } else if owners.iter().any(|owner| owner.kind == OWNER_KIND) {
+            Weight::Placed
+        } else if self.may_cascade {
+            Weight::Nothing
+        } else if is_alive && owners.is_empty() && is_claim_of_a_set(kind, &object.name_any()) {
+            Weight::Staying
+        } else {
+            Weight::Foreign
+        }
+    }
+}
+
+/// Whether a StatefulSet may have created an object. Only its name shows that, TEMPLATE-SET-ORDINAL, because the
+/// StatefulSet may be long gone. A wrong yes does no harm: the Namespace stays either way.
+fn is_claim_of_a_set(kind: &str, name: &str) -> bool {
+    let parts = name
+        .rsplit_once('-')
+        .filter(|_| kind == "PersistentVolumeClaim");
+    parts.is_some_and(|(rest, ordinal)| rest.contains('-') && ordinal.parse::<u32>().is_ok())
+}
+
+/// The kinds that a namespace can contain.
+fn namespaced_kinds(all: AllKinds) -> Result<Vec<ApiResource>, ApiError> {
+    // If one API group does not answer, there may be objects of its kinds.
+    if let Some(version) = all.silent.first() {
+        return Err(ApiError::Rejected(format!(
+            "can't list the objects of API {} because its server does not answer; check its APIService",
+            version.api_version()
+        )));
+    }
+    let kinds = all
+        .preferred
+        .into_iter()
+        .filter(|kind| kind.namespaced && kind.watchable);
+    Ok(kinds.map(|kind| kind.resource).collect())
+}
+
+/// The metadata of an object in a list.
+pub type Metadata = PartialObjectMeta<DynamicObject>;
+
+/// The first matching object in a namespace, of any kind that the cluster does not create itself.
+///
+/// # Errors
+/// A kind can't be listed. Then the caller must not conclude that there is no such object.
+pub async fn first_in_namespace(
+    client: &Client,
+    discovery: &Discovery,
+    namespace: &str,
+    is_it: impl Fn(&str, &Metadata) -> bool,
+) -> Result<Option<String>, ApiError> {
+    for kind in &namespaced_kinds(all_kinds(discovery).await?)? {
+        let api = Api::namespaced_with(client.clone(), namespace, kind);
+        let found = first_where(&api, kind, |object| is_it(&kind.kind, object)).await?;
+        if let Some(object) = found {
+            let place = place_of(&object, Some(namespace));
+            return Ok(Some(format!("{} {place}", kind.kind)));
+        }
+    }
+    Ok(None)
+}
+
+/// All current kinds of a cluster, except those that it maintains itself.
+///
+/// # Errors
+/// The server did not answer.
+pub async fn all_kinds(discovery: &Discovery) -> Result<AllKinds, ApiError> {
+    // This includes kinds that were installed a moment ago.
+    discovery.invalidate();
+    let mut all = discovery.all().await?;
+    all.preferred
+        .retain(|kind| !is_made_by_the_cluster(&kind.resource.group, &kind.resource.kind));
+    all.silent
+        .retain(|version| !is_made_by_the_cluster(&version.group, ""));
+    Ok(all)
+}
+
+/// The metadata of the first matching object of a kind, read page by page; also none if the kind no longer exists.
+///
+/// # Errors
+/// The objects can't be listed. Then the caller must not conclude that there is no such object.
+pub async fn first_where(
+    api: &Api<DynamicObject>,
+    kind: &ApiResource,
+    is_it: impl Fn(&Metadata) -> bool,
+) -> Result<Option<Metadata>, ApiError> {
+    let mut params = ListParams::default().limit(PAGE);
+    loop {
+        let page = match api
+            .list_metadata(&params)
+            .await
+            .map_err(ApiError::from_kube)
+        {
+            Ok(page) => page,
+            // The kind was deleted a moment ago.
+            Err(ApiError::NotFound(_)) => return Ok(None),
+            Err(ApiError::Rejected(why)) => {
+                return Err(ApiError::Rejected(format!(
+                    "can't check whether it holds any {}: {why}",
+                    kind.plural
+                )));
+            }
+            Err(error) => return Err(error),
+        };
+        if let Some(object) = page.items.into_iter().find(|object| is_it(object)) {
+            return Ok(Some(object));
+        }
+        match page.metadata.continue_.filter(|token| !token.is_empty()) {
+            Some(token) => params = params.continue_token(&token),
+            None => return Ok(None),
+        }
+    }
+}
+
+/// The name of an object, with its namespace unless that is clear from the context.
+fn place_of(object: &Metadata, within: Option<&str>) -> String {
+    let name = object.name_any();
+    match object.namespace() {
+        Some(namespace) if within != Some(&namespace) => format!("{namespace}/{name}"),
+        _ => name,
+    }
+}
+
+/// The kind that a CRD defines, in a served version.
+fn kind_of_crd(crd: &DynamicObject) -> Option<ApiResource> {
+    let text = |pointer: &str| crd.data.pointer(pointer).and_then(Value::as_str);
+    let versions = crd
+        .data
+        .pointer("/spec/versions")
+        .and_then(Value::as_array)?;
+    let version = versions.iter().find(|version| version["served"] == true)?["name"].as_str()?;
+    let (group, kind) = (text("/spec/group")?, text("/spec/names/kind")?);
+    let gvk = kube::core::GroupVersionKind::gvk(group, version, kind);
+    Some(ApiResource::from_gvk_with_plural(
+        &gvk,
+        text("/spec/names/plural")?,
+    ))
+}
+
+/// Kinds that controllers of the cluster maintain, whatever users do.
+fn is_made_by_the_cluster(group: &str, kind: &str) -> bool {
+    matches!(
+        (group, kind),
+        ("", "Event" | "Endpoints")
+            | (
+                "events.k8s.io" | "coordination.k8s.io" | "metrics.k8s.io",
+                _
+            )
+            | ("discovery.k8s.io", "EndpointSlice")
+    )
+}
+
+/// Whether somebody created an object for its own sake, and not the cluster itself or another object's controller.
+#[must_use]
+pub fn is_somebodys_own(kind: &str, object: &Metadata) -> bool {
+    let metadata = &object.metadata;
+    let name = metadata.name.as_deref().unwrap_or_default();
+    let annotations = metadata.annotations.as_ref();
+    let made_by_the_cluster = match kind {
+        "ConfigMap" => name == "kube-root-ca.crt",
+        "ServiceAccount" => name == "default",
+        "Secret" => {
+            annotations.is_some_and(|a| a.contains_key("kubernetes.io/service-account.uid"))
+        }
+        _ => false,
+    };
+    metadata.owner_references.as_ref().is_none_or(Vec::is_empty) && !made_by_the_cluster
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn objects_that_would_be_missed_keep_their_namespace() {
+        use Weight::{Foreign, Nothing, Placed, Staying};
+        let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
+        let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
+        let claim = "PersistentVolumeClaim";
+        // The weights: as usual, with allow-cascade, and if the placement stays on the cluster.
+        let rows = [
+            (
+                "ConfigMap",
+                "mine",
+                plain.clone(),
+                [Foreign, Nothing, Foreign],
+            ),
+            ("ConfigMap", "kube-root-ca.crt", plain.clone(), [Nothing; 3]),
+            ("ServiceAccount", "default", plain.clone(), [Nothing; 3]),
+            (
+                "Secret",
+                "default",
+                plain.clone(),
+                [Foreign, Nothing, Foreign],
+            ),
+            (claim, "data", plain.clone(), [Foreign, Nothing, Foreign]),
+            (claim, "data-web-0", plain, [Staying, Nothing, Staying]),
+            (
+                claim,
+                "data-web-0",
+                owned("apps/v1", "StatefulSet", "s"),
+                [Nothing; 3],
+            ),
+            (
+                claim,
+                "data",
+                owned("example.com/v1", "Cluster", "c"),
+                [Foreign, Nothing, Foreign],
+            ),
+            (claim, "data", kept, [Staying; 3]),
+            (
+                "ConfigMap",
+                "ours",
+                owned("g/v1", OWNER_KIND, "us"),
+                [Nothing, Nothing, Staying],
+            ),
+            (
+                "ConfigMap",
+                "theirs",
+                owned("g/v1", OWNER_KIND, "them"),
+                [Placed; 3],
+            ),
+            (
+                "Pod",
+                "web-1",
+                owned("apps/v1", "ReplicaSet", "r"),
+                [Nothing; 3],
+            ),
+        ];
+        for (kind, name, mut metadata, expected) in rows {
+            metadata["name"] = json!(name);
+            let object: Metadata = serde_json::from_value(json!({"metadata": metadata})).unwrap();
+            let found =
+                [(false, false), (true, false), (false, true)].map(|(may_cascade, goes_on)| {
+                    let inside = ["StatefulSet", "ReplicaSet"]
+                        .map(|kind| ("apps".to_owned(), kind.to_owned()));
+                    Asker {
+                        work_uid: "us",
+                        goes_on,
+                        may_cascade,
+                        inside: inside.into(),
+                    }
+                    .weigh(kind, &object)
+                });
+            assert_eq!(found, expected, "{kind} {name}");
+        }
+    }
+
+    #[test]
+    fn the_kind_of_a_crd_in_a_version_that_is_served() {
+        let crd = |versions: Value| -> DynamicObject {
+            serde_json::from_value(json!({"metadata": {"name": "things.example.com"}, "spec": {
+                "group": "example.com", "names": {"kind": "Thing", "plural": "things"}, "versions": versions}}))
+            .unwrap()
+        };
+        let kind = kind_of_crd(&crd(
+            json!([{"name": "v1", "served": false}, {"name": "v2", "served": true}]),
+        ))
+        .unwrap();
+        assert_eq!(
+            (kind.version.as_str(), kind.plural.as_str()),
+            ("v2", "things")
+        );
+        assert!(kind_of_crd(&crd(json!([]))).is_none());
+    }
+}

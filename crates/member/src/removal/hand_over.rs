@@ -1,0 +1,133 @@
+//! Hands objects over to another placement, in place: only their owner reference changes.
+//!
+//! The heir's AppliedWork lists an object first, then the owner reference moves, and then the giver stops listing it.
+//! So some AppliedWork lists and owns the object wherever the process dies. The giver does all of this, so it never
+//! waits for the heir's rollout.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use kube::ResourceExt;
+use kube::core::{ApiResource, DynamicObject};
+use windlass_api::ObjectKey;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_cluster::{ApiError, clock};
+use windlass_render::parent::whose;
+
+use crate::member::{Member, belongs_to_another};
+use crate::removal::demand::Demand;
+use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
+use crate::rules::marks::with_owner;
+use crate::watch::placed::AT_ONCE;
+
+/// How long to wait for a pass of the heir. The wait ends, because the heir may be handing something to the giver.
+const BUSY: Duration = Duration::from_millis(500);
+
+/// An object to hand over.
+pub(crate) struct Bequest<'a> {
+    pub entry: &'a AppliedResourceMeta,
+    pub kind: ApiResource,
+    pub live: DynamicObject,
+}
+
+impl Member {
+    /// Hands objects over. Returns one result per object: whether the heir has it now. If not, something has changed
+    /// in the meantime, and the next look decides again.
+    pub(crate) async fn hand_over(
+        &self,
+        from: &AppliedWork,
+        (heir, demand): (&ObjectKey, &dyn Demand),
+        objects: &[Bequest<'_>],
+    ) -> Result<Vec<Result<bool, ApiError>>, ApiError> {
+        let not_now = || Ok(objects.iter().map(|_| Ok(false)).collect());
+        let Some(parent) = demand.heir(heir) else {
+            return not_now();
+        };
+        let name = self.work_name(&parent).await?;
+        let lock = self.work_lock(&name);
+        let Ok(_held) = tokio::time::timeout(clock::jitter(BUSY, 0.5), lock.lock()).await else {
+            return not_now();
+        };
+        // The removal of the heir takes the same lock. If that has not begun by now, it will find the objects.
+        if demand.heir(heir).is_none() {
+            return not_now();
+        }
+        let namespace = &from.spec.work_namespace;
+        let listed = async {
+            let known = self.find_work(&name).await?;
+            let work = self
+                .own_or_create(known, &parent, (&name, namespace))
+                .await?;
+            self.list_bequests(work, (heir, namespace), objects).await
+        };
+        let to = match listed.await {
+            Ok(Some(work)) => work,
+            Ok(None) => return not_now(),
+            Err(ApiError::Conflict(_) | ApiError::AlreadyExists(_) | ApiError::NotFound(_)) => {
+                self.read_work(&name).await?;
+                return not_now();
+            }
+            Err(error) => return Err(error),
+        };
+        let moves = objects
+            .iter()
+            .map(|object| self.move_to(object, from, &to).boxed());
+        let results = self.all(moves.collect()).await;
+        (self.wake)(&name, AT_ONCE);
+        Ok(results)
+    }
+
+    /// Adds the objects to the heir's inventory; none if the AppliedWork can't take them.
+    async fn list_bequests(
+        &self,
+        mut work: AppliedWork,
+        (heir, namespace): (&ObjectKey, &str),
+        objects: &[Bequest<'_>],
+    ) -> Result<Option<AppliedWork>, ApiError> {
+        if work.metadata.deletion_timestamp.is_some()
+            || belongs_to_another(&work, namespace).is_some()
+            || whose(&work).is_some_and(|placement| placement != *heir)
+        {
+            return Ok(None);
+        }
+        let ids: Vec<_> = objects.iter().map(|object| id_of(object.entry)).collect();
+        let mut entries = inventory_of(&work)
+            .without(&ids)
+            .into_status()
+            .unwrap_or_default();
+        entries.extend(objects.iter().map(|object| AppliedResourceMeta {
+            ordinal: HANDED_OVER,
+            uid: object.live.uid(),
+            ..object.entry.clone()
+        }));
+        work.status.get_or_insert_default().applied_resources = Some(entries);
+        // This is written even if nothing changes. It fails if the cached AppliedWork no longer exists; an owner
+        // reference to that would let the cluster delete the objects.
+        self.put_work_status(&work).await.map(Some)
+    }
+
+    async fn move_to(
+        &self,
+        object: &Bequest<'_>,
+        from: &AppliedWork,
+        to: &AppliedWork,
+    ) -> Result<bool, ApiError> {
+        let id = id_of(object.entry);
+        let Some(patch) = with_owner(&object.live, from, to) else {
+            return Ok(false);
+        };
+        let patched =
+            self.writer
+                .json_patch_dyn(&object.kind, id.namespace.as_deref(), &id.name, &patch);
+        match patched.await {
+            Ok(_) => {
+                tracing::info!(object = %id, "handed {id} over to AppliedWork {}", to.name_any());
+                // The heir may be waiting to retry the object.
+                self.memory.retry(&id);
+                Ok(true)
+            }
+            Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+}

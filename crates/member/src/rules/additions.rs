@@ -1,0 +1,409 @@
+//! Parts of a live object that its manifest lacks, and which of them an apply must remove. Pure.
+//!
+//! A server-side apply removes only what the hub alone has applied before. So the object would depend on its history.
+//!
+//! | addition | fate |
+//! |---|---|
+//! | an ignored manager or a subresource owns a part of it | stays |
+//! | an earlier manifest had it | obsolete, even if authors own it, too |
+//! | an item that an author has put in the place of one of the manifest's items | obsolete |
+//! | the `aggregationRule` of a ClusterRole whose manifest has rules | obsolete, because it would overwrite them |
+//! | a label, an annotation, or a key of a ConfigMap or Secret | stays |
+//! | anything else | stays, unless the cluster rejects the manifest because of it |
+//!
+//! An author is kubectl, or a manager that owns fields of the manifest. To remove an addition, the hub makes itself
+//! its only owner. The next apply then removes it, in the same write that sets the manifest's fields.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use kube::core::DynamicObject;
+use serde_json::{Value, json};
+use windlass_api::collections::CollectMap;
+use windlass_render::manifest::Manifest;
+use windlass_status::managed_fields::{Fields, lookup, unite};
+
+use crate::rules::field_path::position;
+use crate::rules::marks::{
+    FIELD_MANAGER, UNSENT_ANNOTATIONS, as_json, is_outdated, is_subresource,
+};
+use crate::rules::ownership::owned_fields;
+use crate::rules::schema::{Schema, identities};
+
+/// The way to a field, in the notation of managed fields.
+pub(crate) type Path = Vec<String>;
+
+/// Top-level fields whose entries are independent of each other, and may be somebody's data.
+const ENTRIES: [&str; 3] = ["f:metadata", "f:data", "f:binaryData"];
+
+/// A manifest together with the live object that it is applied to.
+pub(crate) struct Additions<'a> {
+    schema: Schema<'a>,
+    manifest: Value,
+    live: Value,
+    /// The fields of all managers.
+    managed: Value,
+    /// The hub has applied another manifest, so an item that is missing may just be new.
+    is_outdated: bool,
+    /// Additions that an apply must remove.
+    pub obsolete: Vec<Path>,
+    /// Additions that may be removed if the cluster rejects the apply.
+    pub removable: Vec<Path>,
+    /// Whether there are any additions.
+    pub exist: bool,
+}
+
+/// Who owns a value and its parts.
+#[derive(Clone, Copy)]
+struct Owners<'a> {
+    all: &'a Value,
+    hub: &'a Value,
+    others: &'a Value,
+    authors: &'a Value,
+    protected: &'a Value,
+}
+
+impl Owners<'_> {
+    fn of(self, element: &str) -> Self {
+        Self {
+            all: &self.all[element],
+            hub: &self.hub[element],
+            others: &self.others[element],
+            authors: &self.authors[element],
+            protected: &self.protected[element],
+        }
+    }
+}
+
+impl<'a> Additions<'a> {
+    /// `sent` is the manifest as it is sent. Without the managedFields of `live`, nobody owns anything.
+    pub fn of(
+        manifest: &'a Manifest,
+        sent: &DynamicObject,
+        live: &DynamicObject,
+        ignored: &BTreeSet<String>,
+    ) -> Self {
+        let (wanted, found) = (content(sent), content(live));
+        let fields = |of: &dyn Fn(&ManagedFieldsEntry) -> bool| Value::from(owned_fields(live, of));
+        let all = fields(&|_| true);
+        let mut hub = owned_fields(live, is_hubs);
+        // The server stores stringData as data, but records no owner for these keys.
+        if let Some(keys) = hub.get("f:stringData").cloned() {
+            unite(
+                &mut hub,
+                &[("f:data".to_owned(), keys)].into_iter().collect_map(),
+            );
+        }
+        let protected = fields(&|entry| {
+            let manager = entry.manager.as_deref().unwrap_or_default();
+            // Placements that share a Namespace add to it with updates under the hub's name.
+            let is_sharer = manager == FIELD_MANAGER && !is_hubs(entry);
+            is_subresource(entry) || is_sharer || ignored.contains(manager)
+        });
+        let owners = Owners {
+            all: &all,
+            hub: &hub.into(),
+            others: &fields(&|entry| !is_hubs(entry)),
+            authors: &fields(&|entry| !is_hubs(entry) && is_author(entry, &wanted)),
+            protected: &protected,
+        };
+        let mut additions = Self {
+            schema: Schema::of(&manifest.id),
+            manifest: Value::Null,
+            live: Value::Null,
+            managed: Value::Null,
+            is_outdated: is_outdated(live, manifest),
+            obsolete: Vec::new(),
+            removable: Vec::new(),
+            exist: false,
+        };
+        additions.find(&[], &wanted, &found, owners);
+        let aggregation = vec!["f:aggregationRule".to_owned()];
+        if manifest.id.kind == "ClusterRole"
+            && wanted["rules"].is_array()
+            && additions.removable.contains(&aggregation)
+        {
+            additions.obsolete.push(aggregation);
+        }
+        (additions.manifest, additions.live, additions.managed) = (wanted, found, all);
+        additions
+    }
+
+    fn find(&mut self, path: &[String], manifest: &Value, live: &Value, owners: Owners<'_>) {
+        let Some([wanted, found]) = parts(self.schema, path, [manifest, live], owners.all) else {
+            return;
+        };
+        let among =
+            |parts: &[Part<'_>], element: &str| parts.iter().position(|part| part.0 == element);
+        let lacks_an_item = live.is_array()
+            && !self.is_outdated
+            && wanted.iter().any(|part| among(&found, &part.0).is_none());
+        for (element, value) in &found {
+            let (path, owners) = (
+                [path, std::slice::from_ref(element)].concat(),
+                owners.of(element),
+            );
+            let has_entries = ENTRIES.contains(&path[0].as_str());
+            if let Some(twin) = among(&wanted, element) {
+                self.find(&path, wanted[twin].1, value, owners);
+                continue;
+            }
+            self.exist = true;
+            if has_entries && value.is_object() {
+                self.find(&path, &Value::Null, value, owners);
+            } else if !owners.protected.is_null() {
+                continue;
+            } else if self.is_dropped(owners, live.is_array())
+                || lacks_an_item && !owners.authors["."].is_null()
+            {
+                self.obsolete.push(path);
+            } else {
+                self.find(&path, &Value::Null, value, owners);
+                if !has_entries && !manifest.is_null() {
+                    self.removable.push(path);
+                }
+            }
+        }
+    }
+
+    /// Whether an earlier manifest had a part. The hub also sends the values of ignored fields, so its ownership alone
+    /// proves nothing if the manifest is the same, or if a controller owns the part, too.
+    fn is_dropped(&self, owners: Owners<'_>, is_item: bool) -> bool {
+        let creator = |fields: &Value| !(if is_item { &fields["."] } else { fields }).is_null();
+        let is_ours = !creator(owners.others) || self.is_outdated && creator(owners.authors);
+        !owners.hub.is_null() && is_ours && (is_item || includes(owners.hub, owners.others))
+    }
+
+    /// Removes the obsolete additions from the answer to a dry run.
+    pub fn remove_obsolete(&self, object: &mut Value) {
+        for path in &self.obsolete {
+            remove(object, path);
+        }
+    }
+
+    /// The patch that does what an apply would do, if it also removed `more`. Unlike the apply, it doesn't depend on
+    /// who owns them, so a dry run can try it.
+    pub fn trial(&self, more: &[Path]) -> json_patch::Patch {
+        let mut merged = self.live.clone();
+        for path in self.obsolete.iter().chain(more) {
+            remove(&mut merged, path);
+        }
+        let merged = overlay(self.schema, &[], [&self.manifest, &merged], &self.managed);
+        json_patch::diff(&self.live, &merged)
+    }
+
+    /// The managedFields in which only the hub owns the obsolete additions and `more`; none if that is already so.
+    pub fn seized(
+        &self,
+        entries: &[Value],
+        more: &[Path],
+        api_version: &str,
+    ) -> Option<Vec<Value>> {
+        let is_hubs = |entry: &&Value| {
+            serde_json::from_value((*entry).clone()).is_ok_and(|entry| is_hubs(&entry))
+        };
+        let (hub, others): (Vec<&Value>, Vec<&Value>) = entries.iter().partition(is_hubs);
+        let mut others: Vec<Value> = others.into_iter().cloned().collect();
+        let mut hub = hub.first().copied().cloned().unwrap_or_else(|| {
+            json!({"manager": FIELD_MANAGER, "operation": "Apply", "apiVersion": api_version,
+                "fieldsType": "FieldsV1", "fieldsV1": {}})
+        });
+        let mut changes = false;
+        for path in self.obsolete.iter().chain(more) {
+            let (mut taken, mut is_shared) = (Fields::new(), false);
+            for entry in &mut others {
+                if let Some(Value::Object(fields)) = take(&mut entry["fieldsV1"], path) {
+                    unite(&mut taken, &fields);
+                    is_shared = true;
+                }
+            }
+            let owned = path
+                .iter()
+                .fold(&mut hub["fieldsV1"], |fields, element| &mut fields[element]);
+            if !is_shared && !owned.is_null() {
+                continue;
+            }
+            unite(&mut taken, owned.as_object().unwrap_or(&Fields::new()));
+            if !taken.is_empty() {
+                taken.insert(".".to_owned(), json!({}));
+            }
+            (*owned, changes) = (taken.into(), true);
+        }
+        others.retain(|entry| entry["fieldsV1"] != json!({}));
+        others.push(hub);
+        changes.then_some(others)
+    }
+}
+
+/// The parts of an object that a manifest can set.
+fn content(object: &DynamicObject) -> Value {
+    let mut content = as_json(object);
+    if let Some(fields) = content.as_object_mut() {
+        fields.retain(|name, _| !["apiVersion", "kind", "status"].contains(&name.as_str()));
+    }
+    if let Some(metadata) = content["metadata"].as_object_mut() {
+        metadata.retain(|name, _| name == "labels" || name == "annotations");
+        for map in metadata.values_mut().filter_map(Value::as_object_mut) {
+            map.retain(|key, _| !UNSENT_ANNOTATIONS.contains(&key.as_str()));
+        }
+    }
+    content
+}
+
+fn is_hubs(entry: &ManagedFieldsEntry) -> bool {
+    entry.manager.as_deref() == Some(FIELD_MANAGER)
+        && entry.operation.as_deref() == Some("Apply")
+        && !is_subresource(entry)
+}
+
+fn is_author(entry: &ManagedFieldsEntry, manifest: &Value) -> bool {
+    let manager = entry.manager.as_deref().unwrap_or_default();
+    let fields = entry.fields_v1.as_ref();
+    manager.starts_with("kubectl") || fields.is_some_and(|fields| sets_any(&fields.0, manifest))
+}
+
+/// Whether a set of fields has a value of the manifest. A controller that adds to a container owns its name, too.
+fn sets_any(fields: &Value, manifest: &Value) -> bool {
+    let elements = fields.as_object().into_iter().flatten();
+    elements
+        .filter(|(element, _)| ![".", "f:name", "f:metadata"].contains(&element.as_str()))
+        .any(|(element, below)| {
+            lookup(element, manifest)
+                .is_some_and(|value| *below == json!({}) || sets_any(below, value))
+        })
+}
+
+/// Whether a set of fields has all fields of another one.
+fn includes(fields: &Value, other: &Value) -> bool {
+    let mut elements = other.as_object().into_iter().flatten();
+    elements.all(|(element, below)| {
+        element == "."
+            || fields
+                .get(element)
+                .is_some_and(|fields| includes(fields, below))
+    })
+}
+
+/// A field of a map or an item of a list, with its name in managed fields.
+type Part<'a> = (String, &'a Value);
+
+/// The parts of a value of the manifest and of the live one; none if an apply replaces the value as a whole.
+fn parts<'v>(
+    schema: Schema<'_>,
+    path: &[String],
+    [manifest, live]: [&'v Value; 2],
+    managed: &Value,
+) -> Option<[Vec<Part<'v>>; 2]> {
+    let field = path.last().and_then(|last| last.strip_prefix("f:"));
+    let field = field.unwrap_or_default();
+    let fields = |map: &'v Value| {
+        let all = map.as_object().into_iter().flatten();
+        let set = all.filter(|(_, value)| !value.is_null());
+        set.map(|(name, value)| (format!("f:{name}"), value))
+            .collect()
+    };
+    match (manifest, live) {
+        (Value::Object(_) | Value::Null, Value::Object(_)) if !schema.is_atomic(field) => {
+            Some([fields(manifest), fields(live)])
+        }
+        (Value::Array(_) | Value::Null, Value::Array(found)) => {
+            let named: Option<Fields> = managed.as_object().and_then(|elements| {
+                let mut keys = elements.keys();
+                keys.find_map(|element| serde_json::from_str(element.strip_prefix("k:")?).ok())
+            });
+            let keys: Vec<&str> = match &named {
+                Some(named) => named.keys().map(String::as_str).collect(),
+                None if managed.is_null() => schema.keys(field, found)?.to_vec(),
+                None => return None,
+            };
+            let wanted = manifest.as_array().map_or(&[][..], Vec::as_slice);
+            Some([items(wanted, &keys)?, items(found, &keys)?])
+        }
+        _ => None,
+    }
+}
+
+fn items<'v>(list: &'v [Value], keys: &[&str]) -> Option<Vec<Part<'v>>> {
+    let elements = identities(list, keys)?.into_iter().map(|values| {
+        let names = keys.iter().map(|key| (*key).to_owned());
+        format!("k:{}", Value::Object(names.zip(values).collect_map()))
+    });
+    Some(elements.zip(list).collect())
+}
+
+/// The live value with everything that the manifest sets.
+fn overlay(
+    schema: Schema<'_>,
+    path: &[String],
+    [manifest, live]: [&Value; 2],
+    managed: &Value,
+) -> Value {
+    let Some([wanted, found]) = parts(schema, path, [manifest, live], managed) else {
+        return manifest.clone();
+    };
+    let mut merged: Vec<(&String, Value)> = Vec::new();
+    for (element, value) in &wanted {
+        let twin = found.iter().find(|part| part.0 == *element);
+        let values = [*value, twin.map_or(&Value::Null, |twin| twin.1)];
+        merged.push((
+            element,
+            overlay(
+                schema,
+                std::slice::from_ref(element),
+                values,
+                &managed[element],
+            ),
+        ));
+    }
+    let added = found
+        .iter()
+        .filter(|part| wanted.iter().all(|other| other.0 != part.0));
+    merged.extend(added.map(|(element, value)| (element, (*value).clone())));
+    let merged = merged.into_iter();
+    match live.is_array() {
+        true => merged.map(|(_, item)| item).collect(),
+        false => {
+            let named = merged.filter_map(|(element, value)| {
+                Some((element.strip_prefix("f:")?.to_owned(), value))
+            });
+            Value::Object(named.collect_map())
+        }
+    }
+}
+
+/// Removes a part of an object, if it has it.
+fn remove(value: &mut Value, path: &[String]) {
+    let Some((element, rest)) = path.split_first() else {
+        return;
+    };
+    let index = position(element, value);
+    match (value, element.strip_prefix("f:"), index) {
+        (Value::Object(fields), Some(name), _) if rest.is_empty() => drop(fields.remove(name)),
+        (Value::Object(fields), Some(name), _) => {
+            if let Some(field) = fields.get_mut(name) {
+                remove(field, rest);
+            }
+        }
+        (Value::Array(items), _, Some(index)) if rest.is_empty() => drop(items.remove(index)),
+        (Value::Array(items), _, Some(index)) => remove(&mut items[index], rest),
+        _ => {}
+    }
+}
+
+/// Takes a field out of a set of fields. An empty parent would stand for the whole parent, so it is removed, too.
+fn take(fields: &mut Value, path: &[String]) -> Option<Value> {
+    let (element, rest) = path.split_first()?;
+    let fields = fields.as_object_mut()?;
+    if rest.is_empty() {
+        return fields.remove(element);
+    }
+    let taken = take(fields.get_mut(element)?, rest)?;
+    if fields[element] == json!({}) {
+        fields.remove(element);
+    }
+    Some(taken)
+}
+
+#[cfg(test)]
+#[path = "additions_test.rs"]
+mod tests;

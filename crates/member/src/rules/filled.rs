@@ -1,0 +1,339 @@
+//! Fields that clusters fill in, and that are left to them without a rule. Pure.
+//!
+//! | field of the manifest | what is sent |
+//! |---|---|
+//! | a placeholder in one of the fields in [`FILLED`] | nothing, so that the hub doesn't own the field |
+//! | the rules of an aggregated ClusterRole | nothing |
+//! | an empty certificate or key in a Secret or ConfigMap | the cluster's value, because some types need the key; but not the value of an earlier manifest |
+//! | the `namespaceSelector` of a webhook | the selector with the expressions that AKS has added |
+//!
+//! Every other empty value is meant as it is: a Role with `rules: []` grants nothing.
+
+use std::borrow::Cow;
+
+use kube::core::DynamicObject;
+use serde_json::{Value, json};
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::managed_fields::lookup;
+
+use crate::rules::field_path::{self, Extent};
+use crate::rules::marks::{FIELD_MANAGER, as_stored, is_outdated};
+use crate::rules::ownership::owned_fields;
+use crate::rules::schema::{Schema, is_empty};
+
+const ADMISSION: &str = "admissionregistration.k8s.io";
+const OF_WEBHOOKS: &[&str] = &["/webhooks/*/clientConfig/caBundle", "/webhooks/*/rules"];
+
+/// By group and kind, the fields that an API server or a controller fills in if they are empty.
+const FILLED: [(&str, &str, &[&str]); 11] = [
+    (ADMISSION, "MutatingWebhookConfiguration", OF_WEBHOOKS),
+    (ADMISSION, "ValidatingWebhookConfiguration", OF_WEBHOOKS),
+    (
+        "apiextensions.k8s.io",
+        "CustomResourceDefinition",
+        &["/spec/conversion/webhook/clientConfig/caBundle"],
+    ),
+    ("apiregistration.k8s.io", "APIService", &["/spec/caBundle"]),
+    ("route.openshift.io", "Route", &["/spec/host"]),
+    ("", "Endpoints", &["/subsets"]),
+    ("", "PersistentVolume", &["/spec/claimRef"]),
+    ("", "PersistentVolumeClaim", &["/spec/volumeName"]),
+    ("", "Pod", &["/spec/nodeName"]),
+    (
+        "",
+        "Service",
+        &[
+            "/spec/clusterIP",
+            "/spec/clusterIPs",
+            "/spec/healthCheckNodePort",
+            "/spec/ports/*/nodePort",
+        ],
+    ),
+    ("", "ServiceAccount", &["/secrets", "/imagePullSecrets"]),
+];
+
+/// The field manager that edits all webhooks on AKS.
+const ENFORCER: &str = "admissionsenforcer";
+/// The keys of the expressions that it adds. Only AKS uses the first one.
+const ENFORCED: [&str; 2] = ["kubernetes.azure.com/managedby", "control-plane"];
+
+/// Whether the result of [`left_to_cluster`] depends on the managedFields of the live object.
+pub(crate) fn needs_managers(manifest: &Manifest) -> bool {
+    has_webhooks(&manifest.id) || empty_certificates(manifest).next().is_some()
+}
+
+fn has_webhooks(id: &ManifestId) -> bool {
+    id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
+}
+
+/// The manifest as the module describes it. With [`Extent::All`], it has the live values of the fields that are not
+/// sent. Its digest stays that of the original manifest.
+pub(crate) fn left_to_cluster<'a>(
+    manifest: &'a Manifest,
+    live: Option<&DynamicObject>,
+    extent: Extent,
+) -> Cow<'a, Manifest> {
+    let mut result = Cow::Borrowed(manifest);
+    let values = live
+        .filter(|_| extent == Extent::All)
+        .map_or(&Value::Null, |live| &live.data);
+    for pointer in placeholders(manifest) {
+        let object = &mut result.to_mut().object;
+        if let Some((parent, name)) = pointer.rsplit_once('/')
+            && let Some(Value::Object(fields)) = object.pointer_mut(parent)
+        {
+            fields.remove(name);
+        }
+        if !values.is_null() {
+            let path = field_path::of_pointer(&pointer);
+            field_path::copy(Schema::of(&manifest.id), "", &path, object, values);
+        }
+    }
+    if let Some(live) = live {
+        keep_certificates(&mut result, live);
+        if has_webhooks(&manifest.id) {
+            keep_enforced(&mut result, live, extent);
+        }
+    }
+    result
+}
+
+fn placeholders(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
+    if id.group == "rbac.authorization.k8s.io" && !object["aggregationRule"].is_null() {
+        return vec!["/rules".to_owned()];
+    }
+    let of_kind = FILLED
+        .iter()
+        .filter(|(group, kind, _)| id.group == *group && id.kind == *kind);
+    // Kubebuilder's placeholder for a CA is an encoded line break.
+    let is_placeholder =
+        |value: &Value| is_empty(value) || value == "" || value == 0 || value == "Cg==";
+    of_kind
+        .flat_map(|(_, _, pointers)| *pointers)
+        .flat_map(|pointer| field_path::expand(pointer, object, &Value::Null))
+        .filter(|pointer| object.pointer(pointer).is_some_and(is_placeholder))
+        .collect()
+}
+
+/// The keys of a Secret or ConfigMap that are for a certificate or its key, and empty.
+fn empty_certificates(Manifest { id, object, .. }: &Manifest) -> impl Iterator<Item = &String> {
+    let has_keys = id.group.is_empty() && matches!(id.kind.as_str(), "Secret" | "ConfigMap");
+    let entries = ["data", "stringData"]
+        .into_iter()
+        .filter_map(move |field| object[field].as_object().filter(|_| has_keys));
+    entries
+        .flat_map(|entries| entries.keys())
+        .filter(|key| key.ends_with(".crt") || ["tls.key", "ca.key"].contains(&key.as_str()))
+        .filter(|key| {
+            let value = object["stringData"]
+                .get(key)
+                .unwrap_or(&object["data"][key]);
+            value.is_null() || value == ""
+        })
+}
+
+fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
+    let is_outdated = is_outdated(live, manifest);
+    let keys: Vec<String> = empty_certificates(manifest)
+        .filter(|key| !(is_outdated && is_only_hubs(live, key)))
+        .cloned()
+        .collect();
+    if keys.is_empty() {
+        return;
+    }
+    let Manifest { id, object, .. } = manifest.to_mut();
+    *object = as_stored(id, object.take());
+    for key in keys {
+        let sent = object.get_mut("data").and_then(|data| data.get_mut(&key));
+        if let (Some(sent), Some(found)) = (sent, live.data["data"].get(&key)) {
+            sent.clone_from(found);
+        }
+    }
+}
+
+/// Whether nobody but the hub has written a key, so that its value is from an earlier manifest.
+fn is_only_hubs(live: &DynamicObject, key: &str) -> bool {
+    let element = format!("f:{key}");
+    let is_owned = |by_hub: bool| {
+        let owned = Value::from(owned_fields(live, |entry| {
+            (entry.manager.as_deref() == Some(FIELD_MANAGER)) == by_hub
+        }));
+        !owned["f:data"][&element].is_null() || !owned["f:stringData"][&element].is_null()
+    };
+    is_owned(true) && !is_owned(false)
+}
+
+/// A selector has only one owner, so the managed fields don't say which expressions AKS has added. While the manifest
+/// stays the same, those are all that it lacks. A new manifest may have dropped some, so then only the known ones stay.
+fn keep_enforced(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject, extent: Extent) {
+    let owned = Value::from(owned_fields(live, |entry| {
+        entry.manager.as_deref() == Some(ENFORCER)
+    }));
+    let is_outdated = is_outdated(live, manifest);
+    for index in 0..list(&manifest.object["webhooks"]).len() {
+        let webhook = &manifest.object["webhooks"][index];
+        let element = format!("k:{}", json!({"name": webhook["name"]}));
+        let selector = &webhook["namespaceSelector"];
+        let is_sent = selector.is_object() || selector.is_null() && extent == Extent::All;
+        let Some(twin) = lookup(&element, &live.data["webhooks"]).filter(|_| is_sent) else {
+            continue;
+        };
+        let wanted = list(&selector["matchExpressions"]);
+        let found = list(&twin["namespaceSelector"]["matchExpressions"]);
+        let is_owner = !owned["f:webhooks"][&element]["f:namespaceSelector"].is_null();
+        let is_aks = is_owner
+            || found
+                .iter()
+                .any(|expression| expression["key"] == ENFORCED[0]);
+        let is_added = |expression: &&Value| {
+            let is_known = ENFORCED.iter().any(|key| expression["key"] == *key);
+            !wanted.contains(expression) && (is_owner && !is_outdated || is_aks && is_known)
+        };
+        let added: Vec<&Value> = found.iter().filter(is_added).collect();
+        if added.is_empty() {
+            continue;
+        }
+        // The same expressions in another order would be a change.
+        let all: Value = match wanted.len() + added.len() == found.len()
+            && wanted.iter().all(|one| found.contains(one))
+        {
+            true => found.into(),
+            false => wanted.iter().chain(added).cloned().collect(),
+        };
+        manifest.to_mut().object["webhooks"][index]["namespaceSelector"]["matchExpressions"] = all;
+    }
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::labels;
+
+    use super::*;
+
+    fn sent(kind: &str, mut object: Value, mut live: Value, extent: Extent) -> Value {
+        let (version, kind) = kind.split_once(' ').unwrap();
+        (object["apiVersion"], object["kind"]) = (json!(version), json!(kind));
+        live["metadata"]["name"] = json!("a");
+        let (manifest, live) = (
+            Manifest::of_snapshot(object),
+            serde_json::from_value(live).unwrap(),
+        );
+        let mut sent = left_to_cluster(&manifest, Some(&live), extent)
+            .object
+            .clone();
+        sent.as_object_mut()
+            .unwrap()
+            .retain(|field, _| field != "apiVersion" && field != "kind");
+        sent
+    }
+
+    const WEBHOOKS: &str = "admissionregistration.k8s.io/v1 MutatingWebhookConfiguration";
+
+    #[test]
+    fn placeholders_are_left_to_the_cluster_and_other_empty_values_are_not() {
+        let role = "rbac.authorization.k8s.io/v1 ClusterRole";
+        let hook = |config: Value| json!({"webhooks": [{"name": "a", "clientConfig": config}]});
+        let ca = |value: Value| hook(json!({"caBundle": value}));
+        // kind, manifest, live object; what is sent
+        let rows = [
+            (WEBHOOKS, ca(json!("")), ca(json!("x")), hook(json!({}))),
+            (WEBHOOKS, ca(json!(null)), ca(json!("x")), hook(json!({}))),
+            (WEBHOOKS, ca(json!("Cg==")), ca(json!("x")), hook(json!({}))),
+            (WEBHOOKS, ca(json!("y")), ca(json!("x")), ca(json!("y"))),
+            (
+                role,
+                json!({"aggregationRule": {}, "rules": []}),
+                json!({"rules": [1]}),
+                json!({"aggregationRule": {}}),
+            ),
+            (
+                role,
+                json!({"rules": []}),
+                json!({"rules": [1]}),
+                json!({"rules": []}),
+            ),
+            (
+                "v1 ServiceAccount",
+                json!({"imagePullSecrets": []}),
+                json!({}),
+                json!({}),
+            ),
+            (
+                "v1 Secret",
+                json!({"stringData": {"tls.crt": "", "api.key": ""}}),
+                json!({"data": {"tls.crt": "eA==", "api.key": "eA=="}}),
+                json!({"data": {"tls.crt": "eA==", "api.key": ""}}),
+            ),
+        ];
+        for (kind, manifest, live, expected) in rows {
+            assert_eq!(
+                sent(kind, manifest.clone(), live, Extent::InManifest),
+                expected,
+                "{manifest}"
+            );
+        }
+        assert_eq!(
+            sent(WEBHOOKS, ca(json!("")), ca(json!("x")), Extent::All),
+            ca(json!("x"))
+        );
+    }
+
+    #[test]
+    fn an_empty_certificate_replaces_only_the_value_of_an_earlier_manifest() {
+        // owners of the key, the manifest is new; value that is sent
+        let rows: [(&[&str], bool, &str); 5] = [
+            (&[FIELD_MANAGER], true, ""),
+            (&[FIELD_MANAGER], false, "x"),
+            (&[FIELD_MANAGER, "injector"], true, "x"),
+            (&["kubectl-patch"], true, "x"),
+            (&[], true, "x"),
+        ];
+        let with = |value: &str| json!({"data": {"ca.crt": value}});
+        for (owners, is_new, expected) in rows {
+            let fields = json!({"f:data": {"f:ca.crt": {}}});
+            let entry = |manager| json!({"manager": manager, "fieldsV1": fields});
+            let mut live = with("x");
+            live["metadata"]["managedFields"] = owners.iter().map(entry).collect();
+            if is_new {
+                live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
+            }
+            let sent = sent("v1 ConfigMap", with(""), live, Extent::InManifest);
+            assert_eq!(sent, with(expected), "{owners:?} {is_new}");
+        }
+    }
+
+    #[test]
+    fn expressions_that_aks_has_added_stay() {
+        let hooks = |keys: &[&str]| {
+            let expressions: Vec<Value> = keys.iter().map(|key| json!({"key": key})).collect();
+            json!({"webhooks": [{"name": "a", "namespaceSelector": {"matchExpressions": expressions}}]})
+        };
+        let aks = ENFORCED[0];
+        // owner of the selector, the manifest is new, keys on the cluster; keys that are sent for `ours`
+        let rows: [(&str, bool, &[&str], &[&str]); 6] = [
+            (ENFORCER, false, &["any", "ours"], &["any", "ours"]),
+            (ENFORCER, false, &["any"], &["ours", "any"]),
+            (ENFORCER, true, &["former", aks], &["ours", aks]),
+            ("kubectl-edit", false, &["ours", "any", aks], &["ours", aks]),
+            ("kubectl-edit", false, &["ours", "any"], &["ours"]),
+            ("kubectl-edit", false, &["ours", "control-plane"], &["ours"]),
+        ];
+        for (manager, is_new, found, expected) in rows {
+            let mut live = hooks(found);
+            let fields = json!({"f:webhooks": {r#"k:{"name":"a"}"#: {"f:namespaceSelector": {}}}});
+            live["metadata"]["managedFields"] = json!([{"manager": manager, "fieldsV1": fields}]);
+            if is_new {
+                live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
+            }
+            assert_eq!(
+                sent(WEBHOOKS, hooks(&["ours"]), live, Extent::InManifest),
+                hooks(expected),
+                "{manager} {found:?}"
+            );
+        }
+    }
+}

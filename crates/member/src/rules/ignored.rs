@@ -1,0 +1,351 @@
+//! Fields that are left to the cluster: the hub sets them when it creates an object, and never again.
+//!
+//! The placement (`ignoreDifferences`) and annotations of the manifest name them, by JSON pointer or by field manager.
+//! They also include the replicas of a workload with an autoscaler, whether the autoscaler is placed, too, or exists
+//! only on the cluster. The manifest gets the cluster's own value for such a field before it is compared or sent. The
+//! server would remove an omitted field.
+
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashSet};
+
+use kube::api::DynamicObject;
+use serde_json::{Value, json};
+use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
+use windlass_api::placement::IgnoredDifferences;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::{ObjectId, ignore_rules};
+use windlass_status::digest::Digest;
+
+use crate::rules::field_path::{self, Extent};
+use crate::rules::filled::left_to_cluster;
+use crate::rules::marks::{FIELD_MANAGER, as_json, as_stored};
+use crate::rules::ownership::owned_fields;
+use crate::rules::schema::Schema;
+
+/// The field that an autoscaler changes.
+pub(crate) const REPLICAS: &str = "/spec/replicas";
+
+/// The fields of one object that are left to the cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ignored {
+    pub pointers: BTreeSet<String>,
+    pub managers: BTreeSet<String>,
+    /// An autoscaler that exists only on the cluster changes the replicas.
+    pub is_scaled: bool,
+}
+
+impl Ignored {
+    /// From a manifest's annotations, the placement's rules, and the targets of placed autoscalers.
+    pub fn of(
+        manifest: &Manifest,
+        rules: &[IgnoredDifferences],
+        scaled: &HashSet<ManifestId>,
+    ) -> Self {
+        let listed = |key: &str| {
+            let text = manifest.object["metadata"]["annotations"][key].as_str();
+            let entries = text.unwrap_or_default().split([',', '\n']).map(str::trim);
+            entries
+                .filter(|entry| !entry.is_empty())
+                .map(str::to_owned)
+                .collect()
+        };
+        let mut all = Self {
+            pointers: listed(IGNORE_FIELDS),
+            managers: listed(IGNORE_FIELD_MANAGERS),
+            is_scaled: false,
+        };
+        let id = ObjectId::of(&manifest.object);
+        for rule in rules.iter().filter(|rule| ignore_rules::matches(rule, &id)) {
+            all.pointers.extend(rule.json_pointers.iter().cloned());
+            all.managers
+                .extend(rule.managed_fields_managers.iter().cloned());
+        }
+        if scaled.contains(&manifest.id.any_version()) {
+            all.pointers.insert(REPLICAS.to_owned());
+        }
+        all
+    }
+
+    /// What is wrong with the rules. The object must not be applied then, because that could overwrite the field that
+    /// was meant.
+    pub fn mistake(&self) -> Option<String> {
+        if self.managers.contains(FIELD_MANAGER) {
+            return Some(format!(
+                "field manager {FIELD_MANAGER} is the hub itself; remove it from managedFieldsManagers and from \
+                 annotation {IGNORE_FIELD_MANAGERS}"
+            ));
+        }
+        let invalid = self.pointers.iter().find(|text| !text.starts_with('/'))?;
+        Some(format!(
+            "annotation {IGNORE_FIELDS} contains {invalid:?}; use JSON pointers such as {REPLICAS}, separated by commas"
+        ))
+    }
+
+    /// Whether the placement or the manifest names any fields.
+    pub fn has_rules(&self) -> bool {
+        !self.pointers.is_empty() || !self.managers.is_empty()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        !self.has_rules() && !self.is_scaled
+    }
+
+    /// Digest of a manifest together with the rules. AppliedWorks store it, so its forms must not change.
+    pub fn digest(&self, manifest: Digest) -> Digest {
+        match (self.pointers.is_empty(), self.managers.is_empty()) {
+            (true, true) => manifest,
+            (false, true) => Digest::of_json(&json!([manifest.to_string(), self.pointers])),
+            (_, false) => {
+                Digest::of_json(&json!([manifest.to_string(), self.pointers, self.managers]))
+            }
+        }
+    }
+
+    /// The manifest with the live object's values in these fields. Its digest stays that of the original manifest.
+    /// Field managers count only if `live` has its managedFields.
+    pub fn with_live_values<'a>(
+        &self,
+        manifest: &'a Manifest,
+        live: &DynamicObject,
+        extent: Extent,
+    ) -> Cow<'a, Manifest> {
+        let changed = left_to_cluster(manifest, Some(live), extent);
+        if self.is_empty() {
+            return changed;
+        }
+        let (mut changed, values) = (changed.into_owned(), as_json(live));
+        changed.object = as_stored(&manifest.id, changed.object);
+        let pointers = self.pointers.iter().map(String::as_str);
+        let pointers = pointers.chain(self.is_scaled.then_some(REPLICAS));
+        let mut paths: Vec<_> = pointers
+            .map(|pointer| match pointer.strip_prefix("/stringData") {
+                Some(key) if manifest.id.kind == "Secret" => format!("/data{key}"),
+                _ => pointer.to_owned(),
+            })
+            .flat_map(|pointer| field_path::expand(&pointer, &changed.object, &values))
+            .map(|pointer| field_path::of_pointer(&pointer))
+            .collect();
+        let owned = owned_fields(live, |entry| {
+            entry
+                .manager
+                .as_ref()
+                .is_some_and(|name| self.managers.contains(name))
+        });
+        if !owned.is_empty() {
+            let all = Value::Object(owned_fields(live, |entry| entry.manager.is_some()));
+            paths.extend(field_path::of_fields(
+                &owned,
+                &all,
+                &changed.object,
+                &values,
+                extent,
+            ));
+        }
+        let schema = Schema::of(&manifest.id);
+        for path in paths {
+            field_path::copy(schema, "", &path, &mut changed.object, &values);
+        }
+        Cow::Owned(changed)
+    }
+}
+
+/// The targets of the autoscalers among some manifests, in any version.
+pub fn scaled<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> HashSet<ManifestId> {
+    manifests
+        .filter(|manifest| {
+            manifest.id.group == "autoscaling" && manifest.id.kind == "HorizontalPodAutoscaler"
+        })
+        .filter_map(|manifest| target_of(manifest.id.namespace.as_deref(), &manifest.object))
+        .collect()
+}
+
+/// Digest of an object without its replicas, if it has any.
+#[must_use]
+pub fn without_replicas(object: &Value) -> Option<Digest> {
+    object.pointer(REPLICAS)?;
+    let mut object = object.clone();
+    object.get_mut("spec")?.as_object_mut()?.remove("replicas");
+    Some(Digest::of_json(&object))
+}
+
+/// The target of an autoscaler, in any version.
+pub(crate) fn target_of(namespace: Option<&str>, autoscaler: &Value) -> Option<ManifestId> {
+    let target = autoscaler.pointer("/spec/scaleTargetRef")?;
+    let text = |field: &str| target.get(field).and_then(Value::as_str);
+    let version = text("apiVersion").unwrap_or_default();
+    Some(ManifestId {
+        group: version
+            .split_once('/')
+            .map_or("", |(group, _)| group)
+            .to_owned(),
+        version: String::new(),
+        kind: text("kind")?.to_owned(),
+        namespace: namespace.map(str::to_owned),
+        name: text("name")?.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn what_is_sent_for_fields_that_are_left_to_the_cluster() {
+        let rows = [
+            (
+                "/data/theirs",
+                json!({"data": {"ours": "1", "theirs": "1"}}),
+                json!({"data": {"ours": "1", "theirs": "2"}}),
+            ),
+            (
+                "/data/theirs",
+                json!({"data": {"ours": "1"}}),
+                json!({"data": {"ours": "1", "theirs": "2"}}),
+            ),
+            ("/data/theirs", json!({}), json!({"data": {"theirs": "2"}})),
+            (
+                "/data/gone",
+                json!({"data": {"gone": "1"}}),
+                json!({"data": {}}),
+            ),
+            ("/data/gone", json!({}), json!({})),
+            (
+                "/metadata/annotations/a~1b",
+                json!({"metadata": {"name": "c"}}),
+                json!({"metadata": {"name": "c", "annotations": {"a/b": "2"}}}),
+            ),
+            (
+                "/items/0/size",
+                json!({"items": [{"size": 1}]}),
+                json!({"items": [{"size": 2}]}),
+            ),
+            ("/items/0/size", json!({"items": []}), json!({"items": []})),
+            (
+                "/items/*/size",
+                json!({"items": [{"size": 1}]}),
+                json!({"items": [{"size": 2}]}),
+            ),
+            (
+                "/items/*",
+                json!({"items": []}),
+                json!({"items": [{"size": 2}]}),
+            ),
+            (
+                "/data/*",
+                json!({"data": {"ours": "1"}}),
+                json!({"data": {"ours": "9", "theirs": "2"}}),
+            ),
+            ("/*/theirs", json!({}), json!({"data": {"theirs": "2"}})),
+        ];
+        let live = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "annotations": {"a/b": "2"}},
+            "data": {"ours": "9", "theirs": "2"}, "items": [{"size": 2}]});
+        let live: DynamicObject = serde_json::from_value(live).unwrap();
+        for (field, object, expected) in rows {
+            let manifest = Manifest::of_snapshot(object.clone());
+            let ignored = Ignored {
+                pointers: [field.to_owned()].into(),
+                ..Ignored::default()
+            };
+            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
+            assert_eq!(sent.object, expected, "{field} of {object}");
+        }
+    }
+
+    /// The containers after the rules of an annotation. On the cluster, `injector` has put a sidecar first, and `tuner`
+    /// has changed the image of the app.
+    fn containers(key: &str, rules: &str, extent: Extent) -> Value {
+        let manifest = Manifest::of_snapshot(json!({"apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": "p", "annotations": {key: rules}},
+            "spec": {"containers": [{"name": "app", "image": "1"}]}}));
+        let owns = |manager: &str, name: &str, fields: Value| {
+            let item = format!(r#"k:{{"name":"{name}"}}"#);
+            json!({"manager": manager, "fieldsV1": {"f:spec": {"f:containers": {item: fields}}}})
+        };
+        let live = json!({
+            "metadata": {"managedFields": [
+                owns("injector", "sidecar", json!({".": {}, "f:name": {}, "f:image": {}})),
+                owns("tuner", "app", json!({"f:image": {}, "f:tty": {}}))]},
+            "spec": {"containers": [{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]}});
+        let live = serde_json::from_value(live).unwrap();
+        let ignored = Ignored::of(&manifest, &[], &HashSet::new());
+        ignored.with_live_values(&manifest, &live, extent).object["spec"]["containers"].clone()
+    }
+
+    #[test]
+    fn items_are_found_by_their_keys() {
+        use Extent::{All, InManifest};
+        let app = |image: &str| json!([{"name": "app", "image": image}]);
+        let both =
+            json!([{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]);
+        for (key, rules, extent, expected) in [
+            (
+                IGNORE_FIELDS,
+                "/spec/containers/0/image",
+                InManifest,
+                app("2"),
+            ),
+            (IGNORE_FIELDS, "/spec/containers/1", InManifest, app("1")),
+            (
+                IGNORE_FIELDS,
+                "/x/0/y, /spec/containers/0/name/z,",
+                InManifest,
+                app("1"),
+            ),
+            (IGNORE_FIELD_MANAGERS, "nobody", All, app("1")),
+            (
+                IGNORE_FIELD_MANAGERS,
+                "tuner, injector",
+                InManifest,
+                app("2"),
+            ),
+            (IGNORE_FIELD_MANAGERS, "tuner\ninjector\n", All, both),
+        ] {
+            assert_eq!(containers(key, rules, extent), expected, "{rules}");
+        }
+    }
+
+    #[test]
+    fn a_rule_covers_no_other_item_and_no_entries_of_others() {
+        let object = json!({"apiVersion": "v1", "kind": "Pod", "containers": [{"name": "new", "image": "1"}],
+            "filled": {"k": "new"}, "empty": {"k": "new"}});
+        let live = json!({"containers": [{"name": "sidecar", "image": "s"}], "filled": {"k": "old"}, "empty": {},
+            "metadata": {"managedFields": [{"manager": "tuner", "fieldsV1": {"f:filled": {}, "f:empty": {}}},
+                {"manager": FIELD_MANAGER, "fieldsV1": {"f:filled": {"f:k": {}}}}]}});
+        let ignored = Ignored {
+            pointers: ["/containers/0/image".to_owned()].into(),
+            managers: ["tuner".to_owned()].into(),
+            is_scaled: false,
+        };
+        let (manifest, live) = (
+            Manifest::of_snapshot(object),
+            serde_json::from_value(live).unwrap(),
+        );
+        assert_eq!(
+            ignored
+                .with_live_values(&manifest, &live, Extent::All)
+                .object,
+            manifest.object
+        );
+    }
+
+    #[test]
+    fn string_data_does_not_overwrite_an_ignored_key() {
+        let manifest = Manifest::of_snapshot(
+            json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"k": "a"}}),
+        );
+        let live = serde_json::from_value(json!({"metadata": {}, "data": {"k": "Yg=="}})).unwrap();
+        for pointer in ["/data/k", "/stringData/k"] {
+            let ignored = Ignored {
+                pointers: [pointer.to_owned()].into(),
+                ..Ignored::default()
+            };
+            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
+            assert_eq!(
+                sent.object,
+                json!({"apiVersion": "v1", "kind": "Secret", "data": {"k": "Yg=="}})
+            );
+        }
+    }
+}

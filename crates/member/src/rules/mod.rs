@@ -1,0 +1,19 @@
+//! Pure decisions about one object.
+
+pub(crate) mod additions;
+pub mod changed_fields;
+pub mod decision;
+pub mod extract;
+pub(crate) mod field_path;
+pub(crate) mod filled;
+pub mod ignored;
+pub mod inventory;
+pub(crate) mod jobs;
+pub mod marks;
+pub mod merge;
+pub mod ownership;
+pub mod schema;
+pub(crate) mod stamps;
+pub mod subset;
+pub mod takeover;
+pub mod waves;

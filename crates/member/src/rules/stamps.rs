@@ -1,0 +1,135 @@
+//! Removes from the answer to a dry run what a webhook adds to every write, such as the time or the user. Pure.
+//!
+//! A second dry run, which changes nothing, shows these fields: they are the only ones that differ in its answer.
+
+use serde_json::Value;
+use windlass_api::collections::CollectMap;
+
+use crate::rules::schema::{Schema, identity};
+
+/// The same value in several versions of an object. Null stands for a missing one.
+#[derive(Clone, Copy)]
+pub(crate) struct Versions<'a> {
+    pub manifest: &'a Value,
+    pub live: &'a Value,
+    /// After a write that changes nothing. If this is unknown, every field may be a stamp.
+    pub touched: Option<&'a Value>,
+}
+
+impl<'a> Versions<'a> {
+    fn part(self, of: impl Fn(&'a Value) -> &'a Value) -> Self {
+        Self {
+            manifest: of(self.manifest),
+            live: of(self.live),
+            touched: self.touched.map(&of),
+        }
+    }
+}
+
+/// The answer with the live values in place of stamps. `parent` and `field` are the last names on the way to it.
+pub(crate) fn unstamped(
+    schema: Schema<'_>,
+    (parent, field): (&str, &str),
+    answer: &Value,
+    versions: Versions<'_>,
+) -> Value {
+    let Versions {
+        manifest,
+        live,
+        touched,
+    } = versions;
+    match answer {
+        _ if answer == live || touched == Some(live) => answer.clone(),
+        Value::Object(fields) if live.is_object() || !manifest.is_null() => {
+            let fields = fields.iter().filter_map(|(name, value)| {
+                let kept = unstamped(schema, (field, name), value, versions.part(|of| &of[name]));
+                (value.is_null() || !kept.is_null()).then(|| (name.clone(), kept))
+            });
+            Value::Object(fields.collect_map())
+        }
+        Value::Array(items) if live.is_array() => {
+            let keys = schema.keys(field, items);
+            let items = items.iter().enumerate().map(|(index, item)| {
+                let versions = versions.part(|list| twin(list, keys, index, item));
+                unstamped(schema, (field, ""), item, versions)
+            });
+            items.filter(|item| !item.is_null()).collect()
+        }
+        _ if manifest.is_null() => live.clone(),
+        // A manifest that was copied from a cluster has an old stamp.
+        _ if matches!(parent, "labels" | "annotations") && answer != manifest => live.clone(),
+        _ => answer.clone(),
+    }
+}
+
+/// The item of another version of a list that has the same keys, or else the same index.
+fn twin<'a>(list: &'a Value, keys: Option<&[&str]>, index: usize, item: &Value) -> &'a Value {
+    let Some(keys) = keys else {
+        return &list[index];
+    };
+    let mut items = list.as_array().into_iter().flatten();
+    let found = items.find(|other| identity(other, keys) == identity(item, keys));
+    found.unwrap_or(&Value::Null)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_render::manifest::ManifestId;
+
+    use super::*;
+
+    #[test]
+    fn only_what_every_write_changes_is_a_stamp() {
+        let at = |time: &str| json!({"annotations": {"at": time}});
+        let env = |time: &str| json!({"env": [{"name": "AT", "value": time}, {"name": "A"}]});
+        let image = |name: &str| json!({"image": name});
+        // manifest, live, after a write that changes nothing, after the apply; without stamps
+        let rows = [
+            (json!({}), at("1"), at("2"), at("3"), at("1")),
+            (json!({}), json!({}), at("2"), at("3"), json!({})),
+            (at("0"), at("1"), at("2"), at("3"), at("1")),
+            (
+                json!({"env": [{"name": "A"}]}),
+                env("1"),
+                env("2"),
+                env("3"),
+                env("1"),
+            ),
+            (
+                json!({}),
+                json!({"replicas": 3}),
+                json!({"replicas": 3}),
+                json!({"replicas": 1}),
+                json!({"replicas": 1}),
+            ),
+            (
+                image("2"),
+                image("1"),
+                image("mirror/1"),
+                image("mirror/2"),
+                image("mirror/2"),
+            ),
+            (
+                json!({}),
+                json!({"annotations": {"at": "1", "gone": "1"}}),
+                at("2"),
+                at("3"),
+                at("1"),
+            ),
+        ];
+        let id = ManifestId::default();
+        for (manifest, live, touched, answer, expected) in rows {
+            let versions = Versions {
+                manifest: &manifest,
+                live: &live,
+                touched: Some(&touched),
+            };
+            assert_eq!(
+                unstamped(Schema::of(&id), ("", ""), &answer, versions),
+                expected,
+                "{live}"
+            );
+        }
+    }
+}

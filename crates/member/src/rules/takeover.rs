@@ -1,0 +1,242 @@
+//! What happens to an existing object that this placement did not create.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::placement::WhenToTakeOver;
+use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_status::defaults::EffectiveApply;
+
+use crate::rules::decision::{
+    Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
+};
+use crate::rules::marks::OWNER_KIND;
+use crate::rules::subset::first_difference;
+
+/// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
+/// over.
+#[must_use]
+pub fn dead_owners(live: &DynamicObject, exists: impl Fn(&str, &str) -> bool) -> BTreeSet<String> {
+    live.metadata
+        .owner_references
+        .iter()
+        .flatten()
+        .filter(|owner| owner.kind == OWNER_KIND && !exists(&owner.name, &owner.uid))
+        .map(|owner| owner.uid.clone())
+        .collect()
+}
+
+/// Whether a live object of somebody else can be taken over.
+///
+/// | whenToTakeOver | other AppliedWork | other owner, co-ownership off | differs | otherwise |
+/// |---|---|---|---|---|
+/// | Never | NotTakenOver | NotTakenOver | NotTakenOver | NotTakenOver |
+/// | IfNoDiff | FailedToTakeOver | FailedToTakeOver | FailedToTakeOver | taken over |
+/// | Always | FailedToTakeOver | FailedToTakeOver | taken over | taken over |
+///
+/// # Errors
+/// Why not, and what to do.
+pub fn check(
+    manifest: &Manifest,
+    live: &DynamicObject,
+    dead_owners: &BTreeSet<String>,
+    apply: EffectiveApply,
+) -> Result<(), Problem> {
+    let found = Found::Object {
+        ownership: ownership(live, dead_owners),
+        is_going: false,
+    };
+    let content = || content(manifest, live);
+    match decide(found, DesiredState::Present(policy(apply)), content) {
+        Action::Refuse(why) => {
+            let path = first_difference(manifest, live).unwrap_or_default();
+            Err(problem(
+                why,
+                (&manifest.id, &path),
+                live,
+                dead_owners,
+                apply,
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The ownership of an object that another party created, for [`crate::decision`].
+pub(crate) fn ownership(live: &DynamicObject, dead_owners: &BTreeSet<String>) -> Ownership {
+    match owner(live, dead_owners) {
+        None => Ownership::Unowned,
+        Some(owner) if owner.kind == OWNER_KIND => Ownership::Rivals,
+        Some(_) => Ownership::Others,
+    }
+}
+
+/// The policy of a placement's apply strategy, for [`crate::decision`].
+pub(crate) fn policy(apply: EffectiveApply) -> Policy {
+    Policy {
+        adoption: match (apply.when_to_take_over, apply.allow_co_ownership) {
+            (WhenToTakeOver::Never, _) => Adoption::Never,
+            (_, false) => Adoption::Unowned,
+            (_, true) => Adoption::Shared,
+        },
+        adopts_equal_only: apply.when_to_take_over == WhenToTakeOver::IfNoDiff,
+        ..Policy::default()
+    }
+}
+
+/// Compares an object that another party created with a manifest.
+fn content(manifest: &Manifest, live: &DynamicObject) -> Content {
+    match first_difference(manifest, live) {
+        None => Content::Equal,
+        Some(_) => Content::Changed,
+    }
+}
+
+/// Explains why an object is not taken over, and what to do. `paths` says where it differs.
+pub(crate) fn problem(
+    why: Refusal,
+    (id, paths): (&ManifestId, &str),
+    live: &DynamicObject,
+    dead_owners: &BTreeSet<String>,
+    apply: EffectiveApply,
+) -> Problem {
+    let mut reason = ManifestReason::FailedToTakeOver;
+    let message = if apply.when_to_take_over == WhenToTakeOver::Never {
+        reason = ManifestReason::NotTakenOver;
+        format!(
+            "{id} already exists, and this placement did not create it; set whenToTakeOver to Always, or delete it \
+             with any data in it"
+        )
+    } else {
+        match owner(live, dead_owners) {
+            Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND => format!(
+                "another placement also places {id} on this cluster (AppliedWork {}); remove it from one of them: \
+                 the other one then gets it in place, and nothing is deleted",
+                other.name
+            ),
+            Some(other) if why == Refusal::Owner => format!(
+                "{id} is owned by {} {}; set allowCoOwnership to share it",
+                other.kind, other.name
+            ),
+            _ => format!(
+                "{id} already exists and differs at {paths}; make both equal, or set whenToTakeOver to Always"
+            ),
+        }
+    };
+    Problem { reason, message }
+}
+
+/// The owner that decides. An AppliedWork comes before every other owner.
+fn owner<'a>(
+    live: &'a DynamicObject,
+    dead_owners: &BTreeSet<String>,
+) -> Option<&'a OwnerReference> {
+    let owners = || {
+        let all = live.metadata.owner_references.iter().flatten();
+        all.filter(|owner| !dead_owners.contains(&owner.uid))
+    };
+    let mut works = owners().filter(|owner| owner.kind == OWNER_KIND);
+    works.next().or_else(|| owners().next())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+    use windlass_api::placement::ApplyStrategy;
+
+    fn live(owner: Option<&str>, value: &str) -> DynamicObject {
+        let owners: Vec<Value> = owner
+            .map(|kind| json!({"apiVersion": "g/v1", "kind": kind, "name": "o", "uid": "u"}))
+            .into_iter()
+            .collect();
+        serde_json::from_value(json!({"apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": {"name": "a", "ownerReferences": owners}, "data": {"k": value}}))
+        .unwrap()
+    }
+
+    fn verdict(
+        when: WhenToTakeOver,
+        share: bool,
+        owner: Option<&str>,
+        value: &str,
+        dead: bool,
+    ) -> Option<ManifestReason> {
+        let manifest = Manifest::of_snapshot(
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": "1"}}),
+        );
+        let strategy = ApplyStrategy {
+            when_to_take_over: Some(when),
+            allow_co_ownership: Some(share),
+            ..Default::default()
+        };
+        let live = live(owner, value);
+        let dead = dead_owners(&live, |_, _| !dead);
+        check(&manifest, &live, &dead, EffectiveApply::of(Some(&strategy)))
+            .err()
+            .map(|problem| problem.reason)
+    }
+
+    #[test]
+    fn the_table() {
+        use ManifestReason::{FailedToTakeOver, NotTakenOver};
+        use WhenToTakeOver::{Always, IfNoDiff, Never};
+        let rows = [
+            (Never, false, None, "1", Some(NotTakenOver)),
+            (Never, true, Some("AppliedWork"), "2", Some(NotTakenOver)),
+            (Never, true, Some("Thing"), "1", Some(NotTakenOver)),
+            (IfNoDiff, false, None, "1", None),
+            (IfNoDiff, false, None, "2", Some(FailedToTakeOver)),
+            (IfNoDiff, false, Some("Thing"), "1", Some(FailedToTakeOver)),
+            (IfNoDiff, true, Some("Thing"), "1", None),
+            (IfNoDiff, true, Some("Thing"), "2", Some(FailedToTakeOver)),
+            (
+                IfNoDiff,
+                true,
+                Some("AppliedWork"),
+                "1",
+                Some(FailedToTakeOver),
+            ),
+            (Always, false, None, "1", None),
+            (Always, false, None, "2", None),
+            (Always, false, Some("Thing"), "1", Some(FailedToTakeOver)),
+            (Always, true, Some("Thing"), "2", None),
+            (
+                Always,
+                true,
+                Some("AppliedWork"),
+                "1",
+                Some(FailedToTakeOver),
+            ),
+        ];
+        for (when, share, owner, value, expected) in rows {
+            assert_eq!(
+                verdict(when, share, owner, value, false),
+                expected,
+                "{when:?} {share} {owner:?} {value}"
+            );
+        }
+    }
+
+    #[test]
+    fn an_applied_work_that_is_no_more_owns_nothing() {
+        assert_eq!(
+            verdict(
+                WhenToTakeOver::Always,
+                false,
+                Some("AppliedWork"),
+                "2",
+                true
+            ),
+            None
+        );
+        let refused = verdict(WhenToTakeOver::Always, false, Some("Thing"), "1", true);
+        assert_eq!(
+            refused,
+            Some(ManifestReason::FailedToTakeOver),
+            "of other kinds nothing is known"
+        );
+    }
+}

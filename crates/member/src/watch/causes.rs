@@ -1,0 +1,115 @@
+//! Finds out why workloads are not available (docs/failure-causes.md). One task per cluster checks them in rounds,
+//! and wakes the Works whose diagnoses have changed. So no delivery waits for it, and all Works share its requests.
+//! The task exists only while a workload is not available.
+
+mod lists;
+mod schedule;
+
+use std::sync::Arc;
+
+use kube::Client;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use windlass_cluster::clock::{self, Instant};
+use windlass_render::cause::{Diagnoses, Workload};
+
+use self::schedule::{Schedule, Seen};
+use crate::pass::item::Item;
+use crate::watch::placed::{AT_ONCE, Wake};
+
+/// See the module.
+pub(crate) struct Causes {
+    client: Client,
+    wake: Wake,
+    state: Mutex<State>,
+    changed: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    schedule: Schedule,
+    task: Option<JoinHandle<()>>,
+    is_stopped: bool,
+}
+
+impl Causes {
+    pub fn new(client: Client, wake: Wake) -> Arc<Self> {
+        Arc::new(Self {
+            client,
+            wake,
+            state: Mutex::default(),
+            changed: Notify::new(),
+        })
+    }
+
+    /// Records the workloads of a Work after a pass.
+    pub fn note(self: &Arc<Self>, work: &str, items: &[Item<'_>]) {
+        let seen = items.iter().filter_map(|item| {
+            Some(Seen {
+                workload: Workload::of(item.id(), item.applied_object()?.as_ref())?,
+                id: item.id().clone(),
+                is_applied_now: item.applied,
+            })
+        });
+        let seen = seen.collect();
+        let mut state = self.state.lock();
+        let again = state.schedule.note(work, seen, clock::monotonic());
+        if state.task.is_some() {
+            self.changed.notify_one();
+        } else if !state.is_stopped && state.schedule.next_round().is_some() {
+            state.task = Some(clock::spawn("causes", Arc::clone(self).run()));
+        }
+        drop(state);
+        if let Some(again) = again {
+            (self.wake)(work, again);
+        }
+    }
+
+    pub fn diagnoses(&self, work: &str) -> Diagnoses {
+        let state = self.state.lock();
+        state.schedule.diagnoses(work, clock::monotonic())
+    }
+
+    /// Forgets a Work that no longer applies anything.
+    pub fn end(&self, work: &str) {
+        self.state.lock().schedule.end(work);
+        self.changed.notify_one();
+    }
+
+    pub fn stop(&self) {
+        let mut state = self.state.lock();
+        state.is_stopped = true;
+        if let Some(task) = state.task.take() {
+            task.abort();
+        }
+    }
+
+    async fn run(self: Arc<Self>) {
+        while let Some(at) = self.next_round() {
+            if at > clock::monotonic() {
+                drop(tokio::time::timeout_at(at, self.changed.notified()).await);
+                continue;
+            }
+            let checks = self.state.lock().schedule.begin(clock::monotonic());
+            let results = lists::check(&self.client, &checks).await;
+            let results = results.inspect_err(|error| tracing::debug!(%error, "can't list Pods"));
+            let mut state = self.state.lock();
+            let woken = state
+                .schedule
+                .finish(checks, results.ok(), clock::monotonic());
+            drop(state);
+            woken.iter().for_each(|work| (self.wake)(work, AT_ONCE));
+        }
+    }
+
+    /// When the next round is due. If there is none, the task must end.
+    fn next_round(&self) -> Option<Instant> {
+        let mut state = self.state.lock();
+        let next = state.schedule.next_round();
+        if next.is_none() {
+            state.task = None;
+        }
+        next
+    }
+}

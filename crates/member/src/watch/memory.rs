@@ -1,0 +1,450 @@
+//! Facts about objects that are remembered between two passes. Losing them costs only a few more requests.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
+use windlass_api::backoff;
+use windlass_cluster::clock::Instant;
+use windlass_render::differences::FieldDiffs;
+use windlass_render::manifest::{ManifestId, Problem};
+use windlass_status::digest::Digest;
+
+use crate::rules::jobs::JobState;
+
+/// First pause after a failure, or between two reverts of the same change.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// Longest pause.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// How long finalizers and Pods may take before an object counts as stuck.
+const LINGERING: Duration = Duration::from_secs(30);
+/// After this time without another change, a conflict over an object is over.
+const BACKOFF_RESET: Duration = Duration::from_secs(120);
+
+/// See the module. Facts are stored under the object in any version. Failures are also stored under the name of the
+/// AppliedWork, because two placements with equal content have equal digests but may have different results.
+#[derive(Default)]
+pub struct Memory {
+    state: Mutex<State>,
+}
+
+// parking_lot's locks lack these marks, which are a part of the public API.
+impl std::panic::UnwindSafe for Memory {}
+impl std::panic::RefUnwindSafe for Memory {}
+
+#[derive(Default)]
+struct State {
+    /// The state of each object after its last apply. Every placed object has one, so both are digests.
+    clean: HashMap<Digest, Digest>,
+    failures: HashMap<ManifestId, HashMap<String, Failure>>,
+    revert_backoffs: HashMap<ManifestId, RevertBackoff>,
+    scaled: HashSet<ManifestId>,
+    /// From when on an object that is being deleted counts as stuck.
+    stuck_from: HashMap<ManifestId, Instant>,
+    /// UID and last state of Jobs whose deletion a watch has reported.
+    deleted_jobs: HashMap<ManifestId, (String, JobState)>,
+    /// By name of a Namespace: the Works that share it with its owner.
+    sharers: HashMap<String, BTreeSet<String>>,
+    /// The comparisons of each Work's last pass.
+    comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
+}
+
+/// The result of comparing an object with its manifest.
+#[derive(Clone)]
+pub(crate) struct Comparison {
+    /// Digest of everything that the result depends on.
+    pub inputs: Digest,
+    pub fields: Arc<FieldDiffs>,
+}
+
+struct Failure {
+    /// Digest of the desired state that failed. Another desired state is tried at once.
+    about: Digest,
+    count: u32,
+    until: Instant,
+    problem: Problem,
+}
+
+struct RevertBackoff {
+    count: u32,
+    until: Instant,
+}
+
+/// The same for all versions of an object's kind.
+fn id_digest(id: &ManifestId) -> Digest {
+    let parts = (&id.group, &id.kind, &id.namespace, &id.name);
+    Digest::of_bytes(format!("{parts:?}").as_bytes())
+}
+
+fn state_digest((uid, version): (String, String)) -> Digest {
+    Digest::of_bytes([uid, version].join("\n").as_bytes())
+}
+
+impl Memory {
+    /// Whether an object is unchanged since the last apply.
+    pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
+        self.lock().clean.get(&id_digest(id)) == Some(&state_digest(state.clone()))
+    }
+
+    /// The last comparison of an object for a Work, if it had the same inputs.
+    pub(crate) fn comparison(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        inputs: Digest,
+    ) -> Option<Comparison> {
+        let memory = self.lock();
+        let last = memory.comparisons.get(work)?.get(id)?;
+        (last.inputs == inputs).then(|| last.clone())
+    }
+
+    /// Replaces the comparisons of a Work.
+    pub(crate) fn set_comparisons(&self, work: &str, all: HashMap<ManifestId, Comparison>) {
+        let mut memory = self.lock();
+        match all.is_empty() {
+            true => memory.comparisons.remove(work),
+            false => memory.comparisons.insert(work.to_owned(), all),
+        };
+    }
+
+    /// Records that a Work shares a Namespace, so that its changes wake that Work, too.
+    pub(crate) fn note_sharer(&self, namespace: &str, work: &str) {
+        let mut memory = self.lock();
+        let works = memory.sharers.entry(namespace.to_owned()).or_default();
+        works.insert(work.to_owned());
+    }
+
+    /// The Works that share an object with its owner.
+    pub(crate) fn sharers(&self, id: &ManifestId) -> BTreeSet<String> {
+        let works = (id.kind == "Namespace").then(|| self.lock().sharers.get(&id.name).cloned());
+        works.flatten().unwrap_or_default()
+    }
+
+    /// Records the state in which a Job was deleted.
+    pub(crate) fn note_deleted_job(&self, id: &ManifestId, uid: String, state: JobState) {
+        self.lock()
+            .deleted_jobs
+            .insert(id.any_version(), (uid, state));
+    }
+
+    /// The state in which the Job with that UID was deleted, if this process saw it.
+    pub(crate) fn deleted_job(&self, id: &ManifestId, uid: &str) -> Option<JobState> {
+        let memory = self.lock();
+        let (known, state) = memory.deleted_jobs.get(&id.any_version())?;
+        (known == uid).then_some(*state)
+    }
+
+    /// Whether an autoscaler on the cluster had changed an object's replicas at the last check.
+    pub fn is_scaled(&self, id: &ManifestId) -> bool {
+        self.lock().scaled.contains(&id.any_version())
+    }
+
+    /// Records whether an autoscaler on the cluster changes an object's replicas.
+    pub fn note_scaled(&self, id: &ManifestId, is_scaled: bool) {
+        let mut memory = self.lock();
+        match is_scaled {
+            true => memory.scaled.insert(id.any_version()),
+            false => memory.scaled.remove(&id.any_version()),
+        };
+    }
+
+    /// Records that an object still exists although it was to be deleted. Returns whether it is stuck: the cluster
+    /// rejects the deletion, or has not finished it for a while.
+    pub fn is_stuck(&self, id: &ManifestId, is_refused: bool, now: Instant) -> bool {
+        let from = if is_refused { now } else { now + LINGERING };
+        let mut memory = self.lock();
+        let known = memory.stuck_from.entry(id.any_version()).or_insert(from);
+        *known = from.min(*known);
+        *known <= now
+    }
+
+    /// Records that an apply for a Work succeeded. `put_back`: it reverted a change by somebody else.
+    pub fn applied(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        state: (String, String),
+        put_back: bool,
+        now: Instant,
+    ) {
+        let id = id.any_version();
+        let mut memory = self.lock();
+        memory.settle(work, &id);
+        if put_back {
+            let backoff = memory
+                .revert_backoffs
+                .entry(id.clone())
+                .or_insert(RevertBackoff {
+                    count: 0,
+                    until: now,
+                });
+            backoff.count = if now > backoff.until + BACKOFF_RESET {
+                1
+            } else {
+                backoff.count + 1
+            };
+            backoff.until = now + pause(backoff.count);
+        }
+        memory.stuck_from.remove(&id);
+        // A Job that has lost its label looks deleted to the watch.
+        if memory
+            .deleted_jobs
+            .get(&id)
+            .is_some_and(|(_, last)| *last == JobState::Unfinished)
+        {
+            memory.deleted_jobs.remove(&id);
+        }
+        memory.clean.insert(id_digest(&id), state_digest(state));
+    }
+
+    /// How long to leave a change by somebody else alone, and how many were reverted in a row; none if it can be
+    /// reverted now.
+    pub fn revert_backoff(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
+        let memory = self.lock();
+        let backoff = memory.revert_backoffs.get(&id.any_version())?;
+        (backoff.until > now).then(|| (backoff.until - now, backoff.count))
+    }
+
+    /// The former name of [`Self::revert_backoff`].
+    #[deprecated(note = "use `revert_backoff`")]
+    pub fn quarrel(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
+        self.revert_backoff(id, now)
+    }
+
+    /// Records a failure of a Work. Returns how long the Work must wait before it retries the object.
+    pub fn failed(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        about: Digest,
+        problem: &Problem,
+        hint: Option<Duration>,
+        now: Instant,
+    ) -> Duration {
+        let mut memory = self.lock();
+        let failures = memory.failures.entry(id.any_version()).or_default();
+        let before = failures.get(work).filter(|failure| failure.about == about);
+        let count = before.map_or(0, |failure| failure.count).saturating_add(1);
+        let wait = pause(count).max(hint.unwrap_or_default());
+        let failure = Failure {
+            about,
+            count,
+            until: now + wait,
+            problem: problem.clone(),
+        };
+        failures.insert(work.to_owned(), failure);
+        wait
+    }
+
+    /// The last failure of a Work, while the Work must wait because of it, and the remaining time.
+    pub fn held(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        about: Digest,
+        now: Instant,
+    ) -> Option<(Problem, Duration)> {
+        let memory = self.lock();
+        let failure = memory.failures.get(&id.any_version())?.get(work)?;
+        (failure.about == about && failure.until > now)
+            .then(|| (failure.problem.clone(), failure.until - now))
+    }
+
+    /// The Works that failed for an object and are waiting to retry.
+    pub fn waiting(&self, id: &ManifestId) -> Vec<String> {
+        let memory = self.lock();
+        let failures = memory.failures.get(&id.any_version());
+        failures
+            .into_iter()
+            .flat_map(|failures| failures.keys().cloned())
+            .collect()
+    }
+
+    /// Forgets the failures of all Works for an object, because the object has changed.
+    pub fn retry(&self, id: &ManifestId) {
+        self.lock().failures.remove(&id.any_version());
+    }
+
+    /// Forgets an object that was deleted or no longer belongs to the hub. Conflicts are kept, because repeated
+    /// deletion by somebody else is one, too.
+    pub fn forget(&self, id: &ManifestId) {
+        let id = id.any_version();
+        let mut memory = self.lock();
+        memory.failures.remove(&id);
+        memory.clean.remove(&id_digest(&id));
+        memory.scaled.remove(&id);
+        memory.stuck_from.remove(&id);
+    }
+
+    /// Forgets everything about an object.
+    pub fn erase(&self, id: &ManifestId) {
+        self.forget(id);
+        let mut memory = self.lock();
+        memory.revert_backoffs.remove(&id.any_version());
+        memory.deleted_jobs.remove(&id.any_version());
+    }
+
+    /// Forgets the failures and comparisons of a deleted Work.
+    pub fn end(&self, work: &str) {
+        self.lock().comparisons.remove(work);
+        self.lock().sharers.retain(|_, works| {
+            works.remove(work);
+            !works.is_empty()
+        });
+        self.lock().failures.retain(|_, failures| {
+            failures.remove(work);
+            !failures.is_empty()
+        });
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+}
+
+impl State {
+    fn settle(&mut self, work: &str, id: &ManifestId) {
+        let Some(failures) = self.failures.get_mut(id) else {
+            return;
+        };
+        failures.remove(work);
+        if failures.is_empty() {
+            self.failures.remove(id);
+        }
+    }
+}
+
+fn pause(count: u32) -> Duration {
+    backoff::delay(FIRST_PAUSE, count.saturating_sub(1), LONGEST_PAUSE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use windlass_api::conditions::ManifestReason;
+    use windlass_cluster::clock;
+
+    fn id() -> ManifestId {
+        ManifestId {
+            kind: "ConfigMap".into(),
+            version: "v1".into(),
+            name: "a".into(),
+            ..Default::default()
+        }
+    }
+
+    fn state(version: &str) -> (String, String) {
+        ("u".into(), version.into())
+    }
+
+    #[test]
+    fn an_object_is_clean_until_its_version_changes() {
+        let memory = Memory::default();
+        memory.applied("w", &id(), state("1"), false, clock::monotonic());
+        assert!(memory.is_clean(&id(), &state("1")));
+        assert!(memory.is_clean(
+            &ManifestId {
+                version: "v2".into(),
+                ..id()
+            },
+            &state("1")
+        ));
+        assert!(!memory.is_clean(&id(), &state("2")));
+        memory.forget(&id());
+        assert!(!memory.is_clean(&id(), &state("1")));
+    }
+
+    #[test]
+    fn failures_wait_longer_each_time_and_only_for_the_same_desired_state() {
+        let (memory, now) = (Memory::default(), clock::monotonic());
+        let (one, other) = (Digest::of_bytes(b"1"), Digest::of_bytes(b"2"));
+        let problem = Problem {
+            reason: ManifestReason::ManifestApplyFailed,
+            message: "m".into(),
+        };
+        let waits: Vec<u64> = (0..9)
+            .map(|_| {
+                memory
+                    .failed("w", &id(), one, &problem, None, now)
+                    .as_secs()
+            })
+            .collect();
+        assert_eq!(waits, [1, 2, 4, 8, 16, 32, 60, 60, 60]);
+        assert_eq!(
+            memory.held("w", &id(), one, now),
+            Some((problem.clone(), LONGEST_PAUSE))
+        );
+        assert_eq!(memory.held("w", &id(), one, now + LONGEST_PAUSE), None);
+        assert_eq!(memory.held("w", &id(), other, now), None);
+        assert_eq!(
+            memory
+                .failed("w", &id(), other, &problem, None, now)
+                .as_secs(),
+            1
+        );
+        let hint = Some(Duration::from_secs(99));
+        assert_eq!(
+            memory
+                .failed("w", &id(), other, &problem, hint, now)
+                .as_secs(),
+            99
+        );
+        memory.retry(&id());
+        assert_eq!(memory.held("w", &id(), other, now), None);
+    }
+
+    #[test]
+    fn the_failure_of_one_work_is_not_that_of_another() {
+        let (memory, now) = (Memory::default(), clock::monotonic());
+        let same = Digest::of_bytes(b"1");
+        let problem = Problem {
+            reason: ManifestReason::FailedToTakeOver,
+            message: "placed by another".into(),
+        };
+        memory.failed("loser", &id(), same, &problem, None, now);
+        assert_eq!(memory.held("owner", &id(), same, now), None);
+        memory.applied("owner", &id(), state("1"), false, now);
+        assert_eq!(
+            memory.held("loser", &id(), same, now),
+            Some((problem.clone(), FIRST_PAUSE)),
+            "the owner's apply says nothing about the loser"
+        );
+        let wait = memory.failed("loser", &id(), same, &problem, None, now);
+        assert_eq!(wait, FIRST_PAUSE * 2);
+        assert_eq!(memory.waiting(&id()), ["loser"]);
+        memory.end("owner");
+        assert!(memory.held("loser", &id(), same, now).is_some());
+        memory.end("loser");
+        assert_eq!(memory.held("loser", &id(), same, now), None);
+        memory.failed("loser", &id(), same, &problem, None, now);
+        memory.forget(&id());
+        assert_eq!(
+            memory.held("loser", &id(), same, now),
+            None,
+            "what is gone is in nobody's way"
+        );
+    }
+
+    #[test]
+    fn a_quarrel_slows_down_and_ends() {
+        let (memory, now) = (Memory::default(), clock::monotonic());
+        assert_eq!(memory.revert_backoff(&id(), now), None);
+        memory.applied("w", &id(), state("1"), true, now);
+        assert_eq!(memory.revert_backoff(&id(), now), Some((FIRST_PAUSE, 1)));
+        memory.applied("w", &id(), state("2"), true, now);
+        assert_eq!(
+            memory.revert_backoff(&id(), now),
+            Some((FIRST_PAUSE * 2, 2))
+        );
+        memory.applied("w", &id(), state("3"), false, now);
+        assert_eq!(
+            memory.revert_backoff(&id(), now).map(|(_, count)| count),
+            Some(2),
+            "other applies don't count"
+        );
+        let later = now + BACKOFF_RESET * 2;
+        memory.applied("w", &id(), state("4"), true, later);
+        assert_eq!(memory.revert_backoff(&id(), later), Some((FIRST_PAUSE, 1)));
+    }
+}

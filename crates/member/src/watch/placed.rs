@@ -1,0 +1,584 @@
+//! Watches on applied objects: one per kind in use, filtered by the hub's label, so that other objects of the cluster
+//! cost nothing. A change wakes the owners of the object, including earlier ones: an object that disappears from a
+//! watch may have been deleted, or may have lost its label. Owners are Works or components ([`Scope`]). Below they
+//! are called Works.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use dashmap::{DashMap, DashSet};
+use futures::future::join_all;
+use kube::core::{DynamicObject, GroupVersionKind};
+use kube::runtime::watcher;
+use kube::{Api, Client};
+use parking_lot::{Mutex, MutexGuard};
+use serde_json::Value;
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::cache::Similar;
+use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{Cache, CacheOptions, Change};
+use windlass_render::availability::{assess, has_earlier_pods};
+use windlass_render::cause::Workload;
+use windlass_render::deletion::is_container;
+use windlass_render::manifest::ManifestId;
+
+use crate::rules::jobs::JobState;
+use crate::rules::marks::{state_of, works_of};
+use crate::rules::schema::counts_generations;
+use crate::watch::memory::Memory;
+
+/// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
+/// blocks nothing.
+pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a change may wait that only has another message for the same state. Some controllers put a counter or a
+/// time into messages. Without the wait, each of their attempts would cause a pass and a write on every cluster.
+const MESSAGE_DELAY: Duration = Duration::from_secs(30);
+/// All other changes are processed without a wait.
+pub(crate) const AT_ONCE: Duration = Duration::ZERO;
+
+/// Called with the name of the owner whose objects have changed, and how long it may wait. One look at the end of
+/// that time covers all changes until then.
+pub type Wake = Arc<dyn Fn(&str, Duration) + Send + Sync>;
+
+/// Names of the owners of an object.
+pub type Owners = Arc<dyn Fn(&DynamicObject) -> Vec<String> + Send + Sync>;
+
+/// Which objects are watched, and whom their changes wake.
+#[derive(Clone)]
+pub struct Scope {
+    /// Label selector that matches all of them, and few others.
+    pub selector: String,
+    /// Returns the owners of an object.
+    pub owners: Owners,
+    /// Whether the state of an object has changed in a way that matters to its owners. Both versions have the same
+    /// kind and generation.
+    pub stands_otherwise: fn(&ManifestId, &DynamicObject, &DynamicObject) -> bool,
+}
+
+impl Scope {
+    /// The objects that Works place.
+    #[must_use]
+    pub fn placed() -> Self {
+        Self {
+            selector: format!("{}={}", labels::PLACED, labels::PLACED_VALUE),
+            owners: Arc::new(|object| works_of(object).map(str::to_owned).collect()),
+            stands_otherwise: |id, was, is| {
+                assess(id, was) != assess(id, is)
+                    || Workload::of(id, was) != Workload::of(id, is)
+                    || has_earlier_pods(id, was) != has_earlier_pods(id, is)
+            },
+        }
+    }
+}
+
+/// See the module.
+pub struct Watches {
+    client: Client,
+    listener: Arc<Listener>,
+    state: Arc<Mutex<State>>,
+}
+
+/// Receives changes, and wakes the affected owners.
+struct Listener {
+    scope: Scope,
+    wake: Wake,
+    memory: Arc<Memory>,
+    /// resourceVersions by UID from answers to this engine's own writes. They wake nobody.
+    own: DashMap<String, String>,
+    /// Works that are woken for every change of a status.
+    mirrors: DashSet<String>,
+}
+
+#[derive(Default)]
+struct State {
+    caches: HashMap<GroupVersionKind, Cache<DynamicObject>>,
+    /// Kinds in use, by Work. Works with the same kinds share one set.
+    uses: HashMap<String, Arc<HashSet<GroupVersionKind>>>,
+}
+
+impl Watches {
+    /// Without any watches so far.
+    #[must_use]
+    pub fn new(client: Client, scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
+        Self {
+            client,
+            listener: Arc::new(Listener {
+                scope,
+                wake,
+                memory,
+                own: DashMap::new(),
+                mirrors: DashSet::new(),
+            }),
+            state: Arc::default(),
+        }
+    }
+
+    /// Sets which kinds a Work uses from now on. Starts missing watches, and ends unused ones. Waits for first lists,
+    /// but not long.
+    pub async fn claim(&self, work: &str, kinds: &[&KnownKind]) {
+        let caches = self.claimed(work, kinds);
+        let unsynced = caches
+            .iter()
+            .filter(|cache| !cache.is_synced() && cache.last_error().is_none());
+        let first_lists = join_all(unsynced.map(Cache::wait_synced));
+        // If a list takes too long, the objects are read one by one.
+        drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
+    }
+
+    /// Sets whether a Work is woken for every change of a status.
+    pub fn mirror(&self, work: &str, yes: bool) {
+        let mirrors = &self.listener.mirrors;
+        if !yes {
+            mirrors.remove(work);
+        } else if !mirrors.contains(work) {
+            mirrors.insert(work.to_owned());
+        }
+    }
+
+    fn claimed(&self, work: &str, kinds: &[&KnownKind]) -> Vec<Cache<DynamicObject>> {
+        let mut state = self.lock();
+        let used: HashSet<_> = kinds
+            .iter()
+            .filter(|kind| kind.watchable)
+            .map(|kind| gvk(kind))
+            .collect();
+        if used.is_empty() {
+            state.uses.remove(work);
+        } else if state.uses.get(work).is_none_or(|known| **known != used) {
+            let same = state.uses.values().find(|other| ***other == used).cloned();
+            let same = same.unwrap_or_else(|| Arc::new(used.clone()));
+            state.uses.insert(work.to_owned(), same);
+        }
+        for kind in kinds.iter().filter(|kind| kind.watchable) {
+            state
+                .caches
+                .entry(gvk(kind))
+                .or_insert_with(|| self.start(kind));
+        }
+        let State { caches, uses } = &mut *state;
+        caches.retain(|kind, cache| {
+            let needed = uses.values().any(|kinds| kinds.contains(kind));
+            if !needed {
+                cache.stop();
+            }
+            needed
+        });
+        used.iter()
+            .filter_map(|kind| caches.get(kind).cloned())
+            .collect()
+    }
+
+    /// An object with the hub's label; also none if that is unknown.
+    pub fn get(&self, kind: &KnownKind, id: &ManifestId) -> Option<Arc<DynamicObject>> {
+        let cache = self.lock().caches.get(&gvk(kind)).cloned()?;
+        cache.get(&key_of(id))
+    }
+
+    /// Whether changes of a kind are reported.
+    pub fn is_watched(&self, kind: &KnownKind) -> bool {
+        self.lock()
+            .caches
+            .get(&gvk(kind))
+            .is_some_and(Cache::is_synced)
+    }
+
+    /// Adds the answer to an own apply to the cache. It wakes nobody.
+    pub fn observe(&self, kind: &KnownKind, live: DynamicObject) {
+        let Some(cache) = self.lock().caches.get(&gvk(kind)).cloned() else {
+            return;
+        };
+        let (uid, version) = state_of(&live);
+        self.listener.own.insert(uid.clone(), version);
+        cache.observe(live);
+        self.listener.own.remove(&uid);
+    }
+
+    /// Ends all watches.
+    pub fn stop(&self) {
+        self.lock().caches.values().for_each(Cache::stop);
+    }
+
+    fn start(&self, kind: &KnownKind) -> Cache<DynamicObject> {
+        let resource = &kind.resource;
+        let template = ManifestId {
+            group: resource.group.clone(),
+            version: resource.version.clone(),
+            kind: resource.kind.clone(),
+            ..Default::default()
+        };
+        let listener = Arc::clone(&self.listener);
+        let (state, key) = (Arc::downgrade(&self.state), gvk(kind));
+        let is_listed = move || {
+            state.upgrade().is_none_or(|state| {
+                state
+                    .lock()
+                    .caches
+                    .get(&key)
+                    .is_none_or(Cache::reports_list)
+            })
+        };
+        let options = CacheOptions {
+            trim: Some(trim as fn(&mut DynamicObject)),
+            on_change: Arc::new(move |change: &Change<DynamicObject>| {
+                listener.note_deleted_job(&template, change, &is_listed);
+                listener.handle_change(&template, change);
+            }),
+            ..Default::default()
+        };
+        let labelled = watcher::Config::default().labels(&self.listener.scope.selector);
+        Cache::start_packed(
+            "placed",
+            Api::all_with(self.client.clone(), resource),
+            labelled,
+            options,
+            Similar::ByKey,
+        )
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+}
+
+impl Listener {
+    /// Remembers how a deleted Job has ended. If only a list shows the deletion, it may have finished unseen.
+    fn note_deleted_job(
+        &self,
+        template: &ManifestId,
+        change: &Change<DynamicObject>,
+        is_listed: impl Fn() -> bool,
+    ) {
+        if let (Some(old), None) = (&change.old, &change.new)
+            && let Some(state) = JobState::of(template, old)
+            && (state != JobState::Unfinished || !is_listed())
+        {
+            self.memory
+                .note_deleted_job(&id_in(template, &change.key), state_of(old).0, state);
+        }
+    }
+
+    fn handle_change(&self, template: &ManifestId, change: &Change<DynamicObject>) {
+        let id = id_in(template, &change.key);
+        for work in self.memory.sharers(&id) {
+            (self.wake)(&work, AT_ONCE);
+        }
+        match &change.new {
+            None => {
+                // A Work that waits for another placement to release the object can continue.
+                let waiting = self.memory.waiting(&id);
+                self.memory.forget(&id);
+                waiting.iter().for_each(|work| (self.wake)(work, AT_ONCE));
+            }
+            Some(new) => {
+                let (uid, version) = state_of(new);
+                if self.own.get(&uid).is_some_and(|own| *own == version) {
+                    // This change matters only to earlier owners that have lost the object to another one.
+                    let owners = (self.scope.owners)(new);
+                    let before = change.old.iter().flat_map(|old| (self.scope.owners)(old));
+                    before
+                        .filter(|owner| !owners.contains(owner))
+                        .for_each(|owner| (self.wake)(&owner, AT_ONCE));
+                    return;
+                }
+                let impact = impact(template, change, self.scope.stands_otherwise);
+                if impact != Impact::State {
+                    self.handle_same_state(change, new, impact);
+                    return;
+                }
+                if is_container(&id) {
+                    self.memory.retry(&id);
+                }
+            }
+        }
+        let owners: BTreeSet<String> = change
+            .old
+            .iter()
+            .chain(&change.new)
+            .flat_map(|object| (self.scope.owners)(object))
+            .collect();
+        owners.iter().for_each(|work| (self.wake)(work, AT_ONCE));
+    }
+
+    /// Handles a change that leaves the object's state the same.
+    fn handle_same_state(
+        &self,
+        change: &Change<DynamicObject>,
+        new: &DynamicObject,
+        impact: Impact,
+    ) {
+        let is_mirrored = !self.mirrors.is_empty() && is_status_new(change);
+        if !is_mirrored && impact == Impact::Nothing {
+            return;
+        }
+        for work in (self.scope.owners)(new) {
+            if is_mirrored && self.mirrors.contains(&work) {
+                (self.wake)(&work, AT_ONCE);
+            } else if impact == Impact::Message {
+                (self.wake)(&work, MESSAGE_DELAY);
+            }
+        }
+    }
+}
+
+pub(crate) fn gvk(kind: &KnownKind) -> GroupVersionKind {
+    GroupVersionKind::gvk(
+        &kind.resource.group,
+        &kind.resource.version,
+        &kind.resource.kind,
+    )
+}
+
+pub(crate) fn key_of(id: &ManifestId) -> ObjectKey {
+    ObjectKey::namespaced(id.namespace.clone().unwrap_or_default(), id.name.clone())
+}
+
+fn id_in(template: &ManifestId, key: &ObjectKey) -> ManifestId {
+    ManifestId {
+        namespace: Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty()),
+        name: key.name.clone(),
+        ..template.clone()
+    }
+}
+
+/// Records of how an object was applied are as large as the object, and nobody reads them.
+fn trim(object: &mut DynamicObject) {
+    let Some(annotations) = &mut object.metadata.annotations else {
+        return;
+    };
+    annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
+    if let Some(record) = annotations.get_mut(labels::LAST_APPLIED) {
+        record.clear();
+    }
+}
+
+/// What a change of an object means to its owners.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Impact {
+    /// Nothing: most changes are in the status and don't affect availability.
+    Nothing,
+    /// The same state with another message.
+    Message,
+    /// The object or its state has changed.
+    State,
+}
+
+fn impact(
+    template: &ManifestId,
+    change: &Change<DynamicObject>,
+    stands_otherwise: fn(&ManifestId, &DynamicObject, &DynamicObject) -> bool,
+) -> Impact {
+    let (Some(old), Some(new)) = (&change.old, &change.new) else {
+        return Impact::State;
+    };
+    let (was, is) = (&old.metadata, &new.metadata);
+    let same_metadata = was.uid == is.uid
+        && was.labels == is.labels
+        && was.annotations == is.annotations
+        && was.owner_references == is.owner_references
+        && was.finalizers == is.finalizers
+        && was.deletion_timestamp == is.deletion_timestamp;
+    let same_content = match (was.generation, is.generation) {
+        (Some(was), Some(is)) if was > 0 && counts_generations(&template.kind) => was == is,
+        _ => without_status(old) == without_status(new),
+    };
+    if !same_metadata || !same_content {
+        Impact::State
+    } else if !stands_otherwise(template, old, new) {
+        Impact::Nothing
+    } else if stands_otherwise(template, &wordless(old), &wordless(new)) {
+        Impact::State
+    } else {
+        Impact::Message
+    }
+}
+
+/// An object without the messages of its conditions.
+fn wordless(object: &DynamicObject) -> DynamicObject {
+    let mut object = object.clone();
+    let conditions = object.data.pointer_mut("/status/conditions");
+    let conditions = conditions.and_then(Value::as_array_mut);
+    for condition in conditions.into_iter().flatten() {
+        if let Some(Value::String(message)) = condition.get_mut("message") {
+            message.clear();
+        }
+    }
+    object
+}
+
+fn is_status_new(change: &Change<DynamicObject>) -> bool {
+    let status = |object: &Option<Arc<DynamicObject>>| -> Option<Value> {
+        object.as_ref()?.data.get("status").cloned()
+    };
+    status(&change.old) != status(&change.new)
+}
+
+fn without_status(object: &DynamicObject) -> Vec<(&String, &Value)> {
+    object
+        .data
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(field, _)| *field != "status")
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn change(old: Value, new: Value) -> Change<DynamicObject> {
+        Change {
+            key: ObjectKey::namespaced("n", "a"),
+            old: Some(Arc::new(serde_json::from_value(old).unwrap())),
+            new: Some(Arc::new(serde_json::from_value(new).unwrap())),
+            initial: false,
+        }
+    }
+
+    fn placed() -> fn(&ManifestId, &DynamicObject, &DynamicObject) -> bool {
+        Scope::placed().stands_otherwise
+    }
+
+    #[test]
+    fn only_news_wake() {
+        let deployment = ManifestId {
+            group: "apps".into(),
+            version: "v1".into(),
+            kind: "Deployment".into(),
+            ..Default::default()
+        };
+        let object = |generation: i64, label: &str, replicas: i64, available: i64, note: &str| {
+            json!({"metadata": {"name": "a", "generation": generation, "labels": {"l": label}},
+                   "spec": {"replicas": replicas},
+                   "status": {"observedGeneration": 1, "availableReplicas": available, "updatedReplicas": 2, "note": note}})
+        };
+        let base = || object(1, "x", 2, 1, "");
+        for (new, expected) in [
+            (base(), Impact::Nothing),
+            (object(1, "x", 2, 1, "talk"), Impact::Nothing),
+            (object(1, "x", 2, 2, ""), Impact::State),
+            (object(2, "x", 3, 1, ""), Impact::State),
+            (object(1, "y", 2, 1, ""), Impact::State),
+        ] {
+            assert_eq!(
+                impact(&deployment, &change(base(), new.clone()), placed()),
+                expected,
+                "{new}"
+            );
+        }
+        let site = ManifestId {
+            group: "example.com".into(),
+            version: "v1alpha1".into(),
+            kind: "Site".into(),
+            ..Default::default()
+        };
+        let says = |type_: &str, status: &str, message: &str, seen: &str| {
+            json!({"metadata": {"name": "a", "generation": 1}, "status": {"lastSeen": seen, "conditions": [
+                {"type": type_, "status": status, "reason": "R", "message": message}]}})
+        };
+        let waits = || says("Ready", "False", "1 of 2", "12:00");
+        let because = |reason: &str, message: &str| {
+            let mut object = says("Ready", "False", message, "12:00");
+            object["status"]["conditions"][0]["reason"] = json!(reason);
+            object
+        };
+        let silent = || json!({"metadata": {"name": "a", "generation": 1}});
+        for (old, new, expected) in [
+            (
+                waits(),
+                says("Ready", "False", "1 of 2", "12:01"),
+                Impact::Nothing,
+            ),
+            (
+                waits(),
+                says("Ready", "False", "2 of 2", "12:00"),
+                Impact::Message,
+            ),
+            (waits(), because("Slow", "2 of 2"), Impact::State),
+            (
+                waits(),
+                says("Ready", "True", "1 of 2", "12:00"),
+                Impact::State,
+            ),
+            (
+                waits(),
+                says("Stalled", "True", "1 of 2", "12:00"),
+                Impact::State,
+            ),
+            (silent(), waits(), Impact::State),
+            (
+                silent(),
+                says("Synced", "False", "", "12:00"),
+                Impact::Nothing,
+            ),
+        ] {
+            let row = format!("{old} to {new}");
+            assert_eq!(
+                impact(&site, &change(old, new), placed()),
+                expected,
+                "{row}"
+            );
+        }
+        let config = ManifestId {
+            version: "v1".into(),
+            kind: "ConfigMap".into(),
+            ..Default::default()
+        };
+        let data = |value: &str| json!({"metadata": {"name": "a"}, "data": {"k": value}});
+        for (value, expected) in [("2", Impact::State), ("1", Impact::Nothing)] {
+            let change = change(data("1"), data(value));
+            assert_eq!(impact(&config, &change, placed()), expected);
+        }
+    }
+
+    #[test]
+    fn who_hears_other_words_alone_can_wait() {
+        let (told, woken) = std::sync::mpsc::channel();
+        let listener = Listener {
+            scope: Scope {
+                owners: Arc::new(|_| vec!["a".to_owned()]),
+                ..Scope::placed()
+            },
+            wake: Arc::new(move |work, wait| told.send((work.to_owned(), wait)).unwrap()),
+            memory: Arc::default(),
+            own: DashMap::new(),
+            mirrors: DashSet::new(),
+        };
+        let site = ManifestId {
+            group: "example.com".into(),
+            version: "v1".into(),
+            kind: "Site".into(),
+            ..Default::default()
+        };
+        let waits = |reason: &str, message: &str| {
+            json!({"metadata": {"name": "a", "generation": 1}, "status": {"conditions": [
+                {"type": "Ready", "status": "False", "reason": reason, "message": message}]}})
+        };
+        let handle_change = |new: Value| {
+            listener.handle_change(&site, &change(waits("R", "1 of 2"), new));
+            woken.try_iter().collect::<Vec<_>>()
+        };
+        assert_eq!(handle_change(waits("R", "1 of 2")), []);
+        assert_eq!(
+            handle_change(waits("R", "2 of 2")),
+            [("a".to_owned(), MESSAGE_DELAY)]
+        );
+        assert_eq!(
+            handle_change(waits("S", "1 of 2")),
+            [("a".to_owned(), AT_ONCE)]
+        );
+    }
+
+    #[test]
+    fn records_are_trimmed_but_seen() {
+        let mut object: DynamicObject = serde_json::from_value(json!({"metadata": {"name": "a", "annotations": {
+            "kubectl.kubernetes.io/last-applied-configuration": "{}", labels::LAST_APPLIED: "{}", "mine": "1"}}}))
+        .unwrap();
+        trim(&mut object);
+        let left = object.metadata.annotations.unwrap();
+        assert_eq!(left.get(labels::LAST_APPLIED).map(String::as_str), Some(""));
+        assert_eq!(left.len(), 2);
+    }
+}

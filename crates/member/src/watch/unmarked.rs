@@ -1,0 +1,262 @@
+//! Watches on objects that lack the hub's label: those that are only compared, or that must not be taken over.
+//!
+//! No selector matches just these objects, and a watch for each would not scale. So there is one watch per kind, for
+//! metadata only, while a Work needs it. A change of an object wakes the Works that read it, and they read it again.
+//! Until then, what they read stays valid.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use futures::future::join_all;
+use kube::Client;
+use kube::core::{DynamicObject, GroupVersionKind, ObjectMeta, PartialObjectMeta};
+use kube::runtime::watcher;
+use parking_lot::Mutex;
+use serde_json::json;
+use windlass_api::ObjectKey;
+use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{Cache, CacheOptions, Change};
+use windlass_render::manifest::ManifestId;
+use windlass_status::digest::Digest;
+
+use crate::rules::schema::counts_generations;
+use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake, gvk, key_of};
+
+type Meta = PartialObjectMeta<DynamicObject>;
+
+/// See the module.
+pub(crate) struct Unmarked {
+    client: Client,
+    wake: Wake,
+    kinds: Mutex<HashMap<GroupVersionKind, Kind>>,
+}
+
+/// The watch of one kind.
+#[derive(Clone)]
+struct Kind {
+    cache: Cache<Meta>,
+    /// By Work.
+    readers: Arc<Mutex<HashMap<String, Reads>>>,
+}
+
+/// What a Work has read of one kind.
+struct Reads {
+    /// Digest of the desired state. A new desired state may cause writes, so it gets fresh reads.
+    desired: Digest,
+    /// None for objects that did not exist.
+    objects: HashMap<ObjectKey, Option<Stored>>,
+}
+
+/// An object as it was read.
+struct Stored {
+    version: Option<String>,
+    fingerprint: String,
+    /// As text, it takes a fraction of the memory.
+    json: String,
+}
+
+/// An object that a pass has read; `live` is none if it does not exist.
+pub(crate) struct Read<'a> {
+    pub kind: &'a KnownKind,
+    pub id: &'a ManifestId,
+    pub live: Option<&'a DynamicObject>,
+}
+
+/// What is known of an object without a request.
+pub(crate) enum Cached {
+    Unknown,
+    Absent,
+    Object(Box<DynamicObject>),
+}
+
+/// Whether watches report the next change of all objects of a Work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Coverage {
+    Complete,
+    /// A kind can't be watched, or its first list is not complete.
+    Unwatched,
+    /// An object may have changed between the read and now.
+    Raced,
+}
+
+impl Unmarked {
+    pub fn new(client: Client, wake: Wake) -> Self {
+        Self {
+            client,
+            wake,
+            kinds: Mutex::default(),
+        }
+    }
+
+    /// An object as the Work last read it, if it has not changed since.
+    pub fn get(&self, work: &str, desired: Digest, kind: &KnownKind, id: &ManifestId) -> Cached {
+        let kind = self.kinds.lock().get(&gvk(kind)).cloned();
+        let Some(kind) = kind.filter(Kind::works) else {
+            return Cached::Unknown;
+        };
+        let key = key_of(id);
+        let current = kind.cache.get(&key);
+        let readers = kind.readers.lock();
+        let reads = readers.get(work).filter(|reads| reads.desired == desired);
+        match (reads.and_then(|reads| reads.objects.get(&key)), current) {
+            (Some(None), None) => Cached::Absent,
+            (Some(Some(stored)), Some(current))
+                if stored.version == current.metadata.resource_version =>
+            {
+                serde_json::from_str(&stored.json).map_or(Cached::Unknown, Cached::Object)
+            }
+            _ => Cached::Unknown,
+        }
+    }
+
+    /// Sets which objects wake a Work from now on. Starts missing watches, and ends unused ones.
+    pub async fn follow(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Coverage {
+        let used = self.register(work, desired, reads);
+        let starting = used.iter().filter(|kind| kind.cache.failure().is_none());
+        let first_lists = join_all(starting.map(|kind| kind.cache.wait_synced()));
+        // If a list takes too long, the result says so.
+        drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
+        let unwatchable = reads.iter().any(|read| !read.kind.watchable);
+        let each = used.iter().map(|kind| kind.coverage(work));
+        each.chain(unwatchable.then_some(Coverage::Unwatched))
+            .max()
+            .unwrap_or(Coverage::Complete)
+    }
+
+    /// Forgets a deleted Work.
+    pub fn end(&self, work: &str) {
+        self.kinds.lock().retain(|_, kind| kind.set(work, None));
+    }
+
+    /// Ends all watches.
+    pub fn stop(&self) {
+        self.kinds
+            .lock()
+            .values()
+            .for_each(|kind| kind.cache.stop());
+    }
+
+    fn register(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Vec<Kind> {
+        let mut by_kind: HashMap<_, (&KnownKind, HashMap<_, _>)> = HashMap::new();
+        for read in reads.iter().filter(|read| read.kind.watchable) {
+            let stored = read.live.map(|live| Stored {
+                version: live.metadata.resource_version.clone(),
+                fingerprint: fingerprint(&live.metadata, counts_generations(&read.id.kind)),
+                json: serde_json::to_string(live).unwrap_or_default(),
+            });
+            let (_, objects) = by_kind
+                .entry(gvk(read.kind))
+                .or_insert((read.kind, HashMap::new()));
+            objects.insert(key_of(read.id), stored);
+        }
+        let mut kinds = self.kinds.lock();
+        kinds.retain(|key, kind| by_kind.contains_key(key) || kind.set(work, None));
+        let mut used = Vec::new();
+        for (key, (known, objects)) in by_kind {
+            let kind = kinds.entry(key).or_insert_with(|| self.start(known));
+            kind.set(work, Some(Reads { desired, objects }));
+            used.push(kind.clone());
+        }
+        used
+    }
+
+    fn start(&self, kind: &KnownKind) -> Kind {
+        let readers = Arc::<Mutex<HashMap<String, Reads>>>::default();
+        let (shared, wake) = (Arc::clone(&readers), Arc::clone(&self.wake));
+        let on_change = move |change: &Change<Meta>| {
+            let readers = shared.lock();
+            let outdated = readers.iter().filter(|(_, reads)| {
+                let read = reads.objects.get(&change.key);
+                read.is_some_and(|read| has_changed(read.as_ref(), change.new.as_deref()))
+            });
+            outdated.for_each(|(work, _)| wake(work, AT_ONCE));
+        };
+        let options = CacheOptions {
+            trim: Some(match counts_generations(&kind.resource.kind) {
+                true => trim::<true>,
+                false => trim::<false>,
+            }),
+            on_change: Arc::new(on_change),
+            ..Default::default()
+        };
+        let all = watcher::Config::default();
+        let cache =
+            Cache::start_metadata("unmarked", &self.client, &kind.resource, None, all, options);
+        Kind { cache, readers }
+    }
+}
+
+impl Kind {
+    fn works(&self) -> bool {
+        self.cache.is_synced() && self.cache.failure().is_none()
+    }
+
+    /// Replaces what a Work has read. Returns whether the watch is still needed, and ends it if not.
+    fn set(&self, work: &str, reads: Option<Reads>) -> bool {
+        let mut readers = self.readers.lock();
+        match reads {
+            Some(reads) => readers.insert(work.to_owned(), reads),
+            None => readers.remove(work),
+        };
+        if readers.is_empty() {
+            self.cache.stop();
+        }
+        !readers.is_empty()
+    }
+
+    fn coverage(&self, work: &str) -> Coverage {
+        if !self.works() {
+            return Coverage::Unwatched;
+        }
+        let readers = self.readers.lock();
+        let mut objects = readers
+            .get(work)
+            .into_iter()
+            .flat_map(|reads| &reads.objects);
+        match objects.any(|(key, read)| has_changed(read.as_ref(), self.cache.get(key).as_deref()))
+        {
+            true => Coverage::Raced,
+            false => Coverage::Complete,
+        }
+    }
+}
+
+fn has_changed(read: Option<&Stored>, current: Option<&Meta>) -> bool {
+    read.map(|read| &read.fingerprint)
+        != current.and_then(|current| current.metadata.self_link.as_ref())
+}
+
+/// Changes whenever an object changes. For kinds with a generation, the status does not count.
+pub(crate) fn fingerprint(metadata: &ObjectMeta, by_generation: bool) -> String {
+    let generation = metadata
+        .generation
+        .filter(|generation| by_generation && *generation > 0);
+    let version = metadata
+        .resource_version
+        .as_ref()
+        .filter(|_| generation.is_none());
+    let parts = json!([
+        metadata.uid,
+        generation,
+        version,
+        metadata.labels,
+        metadata.annotations,
+        metadata.owner_references,
+        metadata.deletion_timestamp,
+    ]);
+    Digest::of_json(&parts).to_string()
+}
+
+/// The cache has every object of the kind, so it keeps only a fingerprint, in a field that servers no longer use.
+fn trim<const BY_GENERATION: bool>(object: &mut Meta) {
+    let all = std::mem::take(&mut object.metadata);
+    object.types = None;
+    object.metadata = ObjectMeta {
+        self_link: Some(fingerprint(&all, BY_GENERATION)),
+        name: all.name,
+        namespace: all.namespace,
+        uid: all.uid,
+        resource_version: all.resource_version,
+        ..ObjectMeta::default()
+    };
+}
