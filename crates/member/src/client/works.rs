@@ -1,17 +1,128 @@
-//! The name of a placement's AppliedWork on the cluster.
+//! The AppliedWorks on the cluster: a cache that includes the engine's own writes, and one lock per name.
 
-use windlass_api::work::AppliedWork;
-use windlass_cluster::ApiError;
-pub use windlass_render::parent::{Parent, Rival, whose};
+use std::sync::Arc;
+use std::time::Duration;
 
-use crate::member::Member;
+use dashmap::DashMap;
+use kube::runtime::watcher;
+use kube::{Api, ResourceExt};
+use windlass_api::ObjectKey;
+use windlass_api::names::member_namespace;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus};
+use windlass_cluster::cache::Similar;
+use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
+use windlass_render::parent::{Parent, Rival, whose};
 
-impl Member {
+use crate::client::writer::MemberWriter;
+use crate::rules::marks::state_of_meta;
+use crate::watch::placed::{AT_ONCE, Wake};
+
+/// How long to wait for the first list of AppliedWorks before reading a single one.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Works {
+    writer: MemberWriter,
+    cache: Cache<AppliedWork>,
+    /// resourceVersions by UID from answers to this engine's own writes.
+    own: Arc<DashMap<String, String>>,
+    /// Locks, because a Work can't be delivered and removed at the same time.
+    locks: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
+}
+
+impl Works {
+    /// Starts the watch. Changes by others wake the Work of that name.
+    pub fn start(writer: MemberWriter, wake: Wake) -> Self {
+        let own = Arc::<DashMap<String, String>>::default();
+        let written = Arc::clone(&own);
+        let options = CacheOptions {
+            on_change: Arc::new(move |change: &Change<AppliedWork>| {
+                let ours = change.new.as_ref().is_some_and(|new| {
+                    let (uid, version) = state_of_meta(&new.metadata);
+                    written.get(&uid).is_some_and(|written| *written == version)
+                });
+                if !ours {
+                    wake(&change.key.name, AT_ONCE);
+                }
+            }),
+            ..Default::default()
+        };
+        let api = Api::all(writer.client().clone());
+        let all = watcher::Config::default();
+        Self {
+            writer,
+            cache: Cache::start_packed("applied works", api, all, options, Similar::ByKey),
+            own,
+            locks: DashMap::new(),
+        }
+    }
+
+    pub fn stop(&self) {
+        self.cache.stop();
+    }
+
+    pub fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
+        Arc::clone(&self.locks.entry(work.to_owned()).or_default())
+    }
+
+    pub fn remove_lock(&self, work: &str) {
+        // Somebody who waits for the lock must not get it while the next caller gets a new one.
+        self.locks
+            .remove_if(work, |_, lock| Arc::strong_count(lock) == 1);
+    }
+
+    /// Whether there may be an AppliedWork of that name. True if unknown.
+    pub fn may_exist(&self, name: &str) -> bool {
+        !self.cache.is_synced() || self.cached(name).is_some()
+    }
+
+    /// Whether there may be an AppliedWork of that name and UID. True if unknown.
+    pub fn may_have_uid(&self, name: &str, uid: &str) -> bool {
+        !self.cache.is_synced()
+            || self
+                .cached(name)
+                .is_some_and(|work| work.uid().as_deref() == Some(uid))
+    }
+
+    /// The AppliedWork of that name, only from the cache.
+    pub fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
+        self.cache.get(&ObjectKey::cluster(name))
+    }
+
+    /// The AppliedWork of that name, from the cache if that is reliable.
+    pub async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+        if !self.cache.is_synced() && self.cache.last_error().is_none() {
+            // If the list takes too long, the AppliedWork is read from the server.
+            drop(tokio::time::timeout(SYNC_TIMEOUT, self.cache.wait_synced()).await);
+        }
+        if let Some(work) = self.cached(name) {
+            return Ok(Some((*work).clone()));
+        }
+        self.read(name).await
+    }
+
+    /// The AppliedWork of that name from the server.
+    pub async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+        let work = self.writer.get::<AppliedWork>(None, name).await?;
+        match (&work, self.cached(name)) {
+            (Some(work), _) => self.observe(work.clone()),
+            (None, Some(gone)) => self.cache.observe_deleted(&gone),
+            (None, None) => {}
+        }
+        Ok(work)
+    }
+
+    /// The AppliedWork of that name, or an empty one that is not stored.
+    pub async fn find_or_empty(&self, name: &str) -> Result<AppliedWork, ApiError> {
+        let found = if self.may_exist(name) {
+            self.find(name).await?
+        } else {
+            None
+        };
+        Ok(found.unwrap_or_else(|| AppliedWork::new(name, AppliedWorkSpec::default())))
+    }
+
     /// Name of a placement's AppliedWork on this cluster.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub async fn work_name(&self, parent: &Parent) -> Result<String, ApiError> {
+    pub async fn name_for(&self, parent: &Parent) -> Result<String, ApiError> {
         let usual = parent.usual_name();
         let hashed = parent.hashed_name();
         match parent.rival {
@@ -20,12 +131,122 @@ impl Member {
             Some(Rival::Possible | Rival::Present) => {}
         }
         let has = |work: Option<AppliedWork>| work.and_then(|work| whose(&work));
-        if has(self.find_work(&hashed).await?).as_ref() == Some(&parent.placement) {
+        if has(self.find(&hashed).await?).as_ref() == Some(&parent.placement) {
             return Ok(hashed);
         }
-        match self.find_work(&usual).await? {
+        match self.find(&usual).await? {
             Some(work) if !parent.owns(&work) => Ok(hashed),
             _ => Ok(usual),
+        }
+    }
+
+    /// The AppliedWork that was found, labelled with its placement, or else a new one.
+    pub async fn own_or_create(
+        &self,
+        known: Option<AppliedWork>,
+        parent: &Parent,
+        (name, namespace): (&str, &str),
+    ) -> Result<AppliedWork, ApiError> {
+        if let Some(work) = known {
+            if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
+                return self.marked(work, parent).await;
+            }
+            return Ok(work);
+        }
+        let spec = AppliedWorkSpec {
+            work_name: name.to_owned(),
+            work_namespace: namespace.to_owned(),
+        };
+        let mut work = AppliedWork::new(name, spec);
+        parent.mark(&mut work.metadata);
+        let work = self.writer.create(&work).await?;
+        self.observe(work.clone());
+        Ok(work)
+    }
+
+    /// The AppliedWork with labels that identify its owner, if two placements may claim the name. This must happen
+    /// before anything else is done with it.
+    pub async fn marked(
+        &self,
+        mut work: AppliedWork,
+        parent: &Parent,
+    ) -> Result<AppliedWork, ApiError> {
+        if parent.rival.is_some() && whose(&work).as_ref() != Some(&parent.placement) {
+            parent.mark(&mut work.metadata);
+            work = self.writer.replace(&work).await?;
+            self.observe(work.clone());
+        }
+        Ok(work)
+    }
+
+    /// Replaces the inventory and the record of an AppliedWork.
+    pub async fn put_status(
+        &self,
+        work: &AppliedWork,
+        applied_resources: Option<Vec<AppliedResourceMeta>>,
+        digest: Option<String>,
+    ) -> Result<AppliedWork, ApiError> {
+        let mut changed = work.clone();
+        changed.status = Some(AppliedWorkStatus {
+            applied_resources,
+            digest,
+        });
+        let live = self.writer.replace_status(&changed).await?;
+        self.observe(live.clone());
+        Ok(live)
+    }
+
+    /// Adds the server's answer to the cache. It wakes nobody.
+    pub fn observe(&self, work: AppliedWork) {
+        let (uid, version) = state_of_meta(&work.metadata);
+        self.own.insert(uid.clone(), version);
+        self.cache.observe(work);
+        self.own.remove(&uid);
+    }
+}
+
+/// Why an AppliedWork does not belong to the cluster whose namespace on the hub is `namespace`, if it does not. A
+/// cluster that has joined under two names would have AppliedWorks with the same names. If the two shared one, each
+/// delivery would remove the objects of the other.
+pub(crate) fn belongs_to_another(work: &AppliedWork, namespace: &str) -> Option<String> {
+    let theirs = &work.spec.work_namespace;
+    let cluster = |namespace: &str| {
+        let name = namespace.strip_prefix(&member_namespace(""));
+        name.unwrap_or(namespace).to_owned()
+    };
+    (!theirs.is_empty() && theirs != namespace).then(|| {
+        format!(
+            "AppliedWork {} on cluster {} belongs to another member: this cluster is also in a fleet as {}; nothing \
+             was changed there; remove one of the names: windlass leave NAME; if that name no longer exists, release its \
+             objects: kubectl delete appliedwork {0} --cascade=orphan",
+            work.name_any(),
+            cluster(namespace),
+            cluster(theirs),
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whose_an_applied_work_is() {
+        let told = |namespace: &str| {
+            let spec = AppliedWorkSpec {
+                work_name: "web-work".into(),
+                work_namespace: namespace.into(),
+            };
+            belongs_to_another(&AppliedWork::new("web-work", spec), "fleet-member-east")
+        };
+        assert_eq!(told("fleet-member-east"), None);
+        assert_eq!(told(""), None, "it says nothing");
+        let message = told("fleet-member-west").unwrap();
+        for part in [
+            "AppliedWork web-work on cluster east ",
+            "also in a fleet as west;",
+        ] {
+            assert!(message.contains(part), "{message}");
         }
     }
 }

@@ -8,12 +8,13 @@ use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_render::deletion::Permit;
+use windlass_render::manifest::ManifestId;
 
 use crate::rules::inventory::Inventory;
 
 type Answer<T> = Result<T, ApiError>;
 
-/// See the module.
+#[derive(Clone)]
 pub(crate) struct MemberWriter(Writer);
 
 impl MemberWriter {
@@ -114,10 +115,11 @@ impl MemberWriter {
     pub async fn get_dyn(
         &self,
         kind: &ApiResource,
-        namespace: Option<&str>,
-        name: &str,
+        id: &ManifestId,
     ) -> Answer<Option<DynamicObject>> {
-        self.0.get_dyn(kind, namespace, name).await
+        self.0
+            .get_dyn(kind, id.namespace.as_deref(), &id.name)
+            .await
     }
 
     pub async fn replace_dyn(
@@ -131,22 +133,22 @@ impl MemberWriter {
     pub async fn json_patch_dyn(
         &self,
         kind: &ApiResource,
-        namespace: Option<&str>,
-        name: &str,
+        id: &ManifestId,
         patch: &json_patch::Patch,
     ) -> Answer<DynamicObject> {
-        self.0.json_patch_dyn(kind, namespace, name, patch).await
+        self.0
+            .json_patch_dyn(kind, id.namespace.as_deref(), &id.name, patch)
+            .await
     }
 
     pub async fn check_json_patch_dyn(
         &self,
         kind: &ApiResource,
-        namespace: Option<&str>,
-        name: &str,
+        id: &ManifestId,
         patch: &json_patch::Patch,
     ) -> Answer<DynamicObject> {
         self.0
-            .check_json_patch_dyn(kind, namespace, name, patch)
+            .check_json_patch_dyn(kind, id.namespace.as_deref(), &id.name, patch)
             .await
     }
 

@@ -19,21 +19,13 @@
 #[path = "claim_test.rs"]
 mod tests;
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
-use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 use windlass_api::names::{SERVICE_ACCOUNT, member_namespace};
 use windlass_api::work::{AppliedWork, AppliedWorkSpec};
-use windlass_cluster::lease::gate::NOT_LEADER;
-use windlass_cluster::{ApiError, Writer, clock, version};
-
-pub use crate::join::claimant::Hub;
-use crate::member::Member;
-use crate::pass::outcome::Outcome;
+use windlass_cluster::lease::lead::Seat;
+use windlass_cluster::{ApiError, Writer};
 
 /// Name of the AppliedWork that is the claim. No placement's AppliedWork can have this name.
 pub const NAME: &str = "windlass-hub";
@@ -49,11 +41,28 @@ const SESSION: &str = "windlass.dev/hub-session";
 const CONTESTED: &str = "windlass.dev/contested-by";
 const LEAVES: &str = "windlass.dev/leaves";
 
-/// How long a leader waits for an objection after it has replaced another session's signature. A live process objects
-/// at once.
-const OBJECTION: Duration = Duration::from_millis(500);
-/// Maximum number of attempts if a change conflicts with another writer.
-const TRIES: usize = 5;
+/// A hub, as its engines know it.
+#[derive(Clone)]
+pub struct Hub {
+    /// See [`hub_name`].
+    pub name: String,
+    /// This process, and whether it is the leader.
+    pub seat: Seat,
+    /// Whether the hub has recorded that it lost the cluster.
+    pub has_lost: bool,
+}
+
+impl Hub {
+    /// The signature of this process. Without a leader election, its successor uses the same one, because nobody
+    /// could distinguish the two from two copies of the hub.
+    pub(crate) fn session(&self) -> &str {
+        if self.seat.is_elected() {
+            self.seat.identity()
+        } else {
+            "without-leader-election"
+        }
+    }
+}
 
 /// The content of a claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -88,7 +97,11 @@ impl Claim {
     }
 
     /// The AppliedWork with this content, based on the one that was read.
-    fn onto(&self, read: Option<&AppliedWork>, owner: Option<OwnerReference>) -> AppliedWork {
+    pub(super) fn onto(
+        &self,
+        read: Option<&AppliedWork>,
+        owner: Option<OwnerReference>,
+    ) -> AppliedWork {
         let spec = AppliedWorkSpec {
             work_name: NAME.to_owned(),
             work_namespace: member_namespace(&self.cluster),
@@ -159,7 +172,7 @@ pub fn account(role: &str) -> OwnerReference {
 }
 
 /// The UID in a hub's name. Copies share it.
-fn uid_of(hub: &str) -> &str {
+pub(super) fn uid_of(hub: &str) -> &str {
     hub.split('/').next().unwrap_or(hub)
 }
 
@@ -287,7 +300,7 @@ impl Elsewhere {
 }
 
 /// Explains who manages the cluster, if it is not this hub.
-fn explain(
+pub(super) fn explain(
     me: Me<'_>,
     verdict: Verdict,
     claim: Option<&Claim>,
@@ -335,175 +348,4 @@ fn explain(
         }
     };
     Some(Elsewhere { reason, message })
-}
-
-/// What the caller is about to do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Intent {
-    /// Only read, and claim the cluster if nobody manages it.
-    Read,
-    /// To write.
-    Write,
-    /// Remove or release objects. The claim is read again first.
-    Remove,
-    /// Remove the hub's rights. Other hubs no longer rely on them afterwards.
-    Leave,
-}
-
-impl Member {
-    /// Makes the engine write on behalf of a hub, if that hub manages the cluster.
-    pub fn act_for(&self, hub: Hub) {
-        let known = &self.claimant.hub;
-        *known.lock() = Some(hub);
-    }
-
-    /// Which other hub manages the cluster. If none does, this one claims it. This costs no request as long as
-    /// nothing changes.
-    ///
-    /// # Errors
-    /// The cluster or the hub did not answer.
-    pub async fn elsewhere(&self) -> Result<Option<Elsewhere>, ApiError> {
-        self.verify_claim(Intent::Read).await
-    }
-
-    /// Call this before each write.
-    ///
-    /// # Errors
-    /// `Rejected`, with a message for people, if another hub manages the cluster.
-    pub(crate) async fn may_write(&self) -> Result<(), ApiError> {
-        match self.verify_claim(Intent::Write).await? {
-            Some(elsewhere) => Err(ApiError::Rejected(elsewhere.message)),
-            None => Ok(()),
-        }
-    }
-
-    /// The outcome of a delivery to a cluster that another hub manages; none if this hub may continue.
-    pub(crate) async fn refused(&self, intent: Intent) -> Result<Option<Outcome>, ApiError> {
-        let elsewhere = self.verify_claim(intent).await?;
-        Ok(elsewhere.map(|elsewhere| Outcome {
-            unsupported: Some(elsewhere.message),
-            ..Outcome::default()
-        }))
-    }
-
-    pub(crate) async fn verify_claim(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
-        let Some(hub) = self.claimant.hub() else {
-            return Ok(None);
-        };
-        // The hub's account and its claim are no sources, and must not stay after the cluster has left.
-        if intent != Intent::Leave && self.cluster_uid().await? == Some(uid_of(&hub.name)) {
-            return Ok(Some(Elsewhere::the_hub(&self.cluster)));
-        }
-        self.settle_claim(&hub, intent).await
-    }
-
-    /// The UID of the cluster's namespace `kube-system`. Credentials that were created by hand may not allow reading
-    /// it.
-    async fn cluster_uid(&self) -> Result<Option<&str>, ApiError> {
-        let read = || async {
-            let namespace = self.writer.get::<Namespace>(None, "kube-system").await?;
-            Ok(namespace.and_then(|namespace| namespace.metadata.uid))
-        };
-        match self.claimant.cluster_uid.get_or_try_init(read).await {
-            Ok(uid) => Ok(uid.as_deref()),
-            Err(ApiError::Rejected(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Reads the claim, and signs or contests it if the intended step requires that.
-    async fn settle_claim(&self, hub: &Hub, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
-        let signed = &self.claimant.signed;
-        let work_lock = self.work_lock(NAME);
-        let mut held = None;
-        let mut bypass_cache = matches!(intent, Intent::Remove | Intent::Leave);
-        for _ in 0..TRIES {
-            let read = match bypass_cache {
-                true => self.read_work(NAME).await?,
-                false => self.find_work(NAME).await?,
-            };
-            let claim = read.as_ref().and_then(Claim::of);
-            let version = read.as_ref().and_then(version);
-            let signed_at = signed.load(Ordering::SeqCst);
-            // If an older signature than this process' own is back, the cluster's API server was restored.
-            let is_later = version.is_none_or(|version| version > signed_at);
-            let me = Me {
-                hub: &hub.name,
-                session: hub.session(),
-                has_signed: hub.seat.is_elected() && signed_at > 0 && is_later,
-                has_lost: hub.has_lost,
-            };
-            let verdict = decide(me, claim.as_ref());
-            if let Some(elsewhere) = explain(me, verdict, claim.as_ref(), &self.cluster) {
-                signed.store(0, Ordering::SeqCst);
-                return Ok(Some(elsewhere));
-            }
-            if verdict == Verdict::Ours {
-                signed.store(version.unwrap_or(1), Ordering::SeqCst);
-            }
-            if is_enough(intent, verdict, claim.as_ref()) {
-                return Ok(None);
-            }
-            if held.is_none() {
-                // If many callers find this at the same time, only one writes.
-                held = Some(work_lock.lock().await);
-                continue;
-            }
-            // This must come after reading the claim: see the module.
-            if !hub.seat.is_held().await? {
-                return Err(ApiError::transient(NOT_LEADER));
-            }
-            let mut next = next(me, verdict, claim.as_ref(), &self.cluster);
-            next.leaves = intent == Intent::Leave;
-            let is_written = self.put_claim(&next, read.as_ref()).await?;
-            if !is_written {
-                bypass_cache = true;
-            } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
-                clock::sleep(OBJECTION).await;
-                bypass_cache = true;
-            }
-        }
-        Err(ApiError::transient("the cluster's claim keeps changing"))
-    }
-
-    /// Writes a claim. Returns false if another hub wrote first.
-    async fn put_claim(&self, next: &Claim, read: Option<&AppliedWork>) -> Result<bool, ApiError> {
-        let owner = match read {
-            Some(_) => None,
-            None => self.account().await?,
-        };
-        let work = next.onto(read, owner);
-        let written = match read {
-            Some(_) => self.writer.replace(&work).await,
-            None => self.writer.create(&work).await,
-        };
-        match written {
-            Ok(live) => {
-                self.observe_work(live);
-                Ok(true)
-            }
-            Err(ApiError::Conflict(_) | ApiError::AlreadyExists(_)) => Ok(false),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// The account that owns the claim. If the hub's credentials were created by hand, there may be no such account,
-    /// or no right to read it.
-    async fn account(&self) -> Result<Option<OwnerReference>, ApiError> {
-        match self.writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await {
-            Ok(role) => Ok(role.and_then(|role| role.uid()).as_deref().map(account)),
-            Err(ApiError::Rejected(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-}
-
-/// Whether the intended step requires no change of the claim.
-fn is_enough(intent: Intent, verdict: Verdict, claim: Option<&Claim>) -> bool {
-    let leaves = claim.is_some_and(|claim| claim.leaves);
-    match intent {
-        Intent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
-        Intent::Read => verdict != Verdict::Contest && claim.is_some(),
-        Intent::Write | Intent::Remove => verdict == Verdict::Ours && !leaves,
-    }
 }

@@ -1,47 +1,231 @@
-//! The hub on whose behalf an engine writes.
+//! Checks and signs the claim for the hub on whose behalf the engine writes. [`crate::claim`] has the protocol.
 
-use std::sync::atomic::AtomicU64;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
+use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::rbac::v1::ClusterRole;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt;
+use kube::core::ApiResource;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
-use windlass_cluster::lease::lead::Seat;
+use windlass_api::names::SERVICE_ACCOUNT;
+use windlass_api::work::AppliedWork;
+use windlass_cluster::lease::gate::NOT_LEADER;
+use windlass_cluster::{ApiError, clock, version};
+use windlass_render::manifest::ManifestId;
 
-/// A hub, as its engines know it.
-#[derive(Clone)]
-pub struct Hub {
-    /// See [`crate::claim::hub_name`].
-    pub name: String,
-    /// This process, and whether it is the leader.
-    pub seat: Seat,
-    /// Whether the hub has recorded that it lost the cluster.
-    pub has_lost: bool,
+use crate::client::connection::Connection;
+use crate::client::works::Works;
+use crate::join::claim::{
+    Claim, Elsewhere, Hub, Me, NAME, Verdict, account, decide, explain, next, uid_of,
+};
+use crate::join::install::Rights;
+
+/// How long a leader waits for an objection after it has replaced another session's signature. A live process objects
+/// at once.
+const OBJECTION: Duration = Duration::from_millis(500);
+
+/// Maximum number of attempts if a change conflicts with another writer.
+const TRIES: usize = 5;
+
+/// What the caller is about to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Intent {
+    /// Only read, and claim the cluster if nobody manages it.
+    Read,
+    /// To write.
+    Write,
+    /// Remove or release objects. The claim is read again first.
+    Remove,
+    /// Remove the hub's rights. Other hubs no longer rely on them afterwards.
+    Leave,
 }
 
-/// What an engine knows about its hub. Without a hub, it checks no claim.
-#[derive(Default)]
+/// Acts for a hub on one cluster. Without a hub, it checks no claim.
 pub(crate) struct Claimant {
-    pub hub: Mutex<Option<Hub>>,
+    connection: Arc<Connection>,
+    works: Arc<Works>,
+    hub: Mutex<Option<Hub>>,
     /// The resourceVersion of the claim with the signature of this process; 0: it has not signed.
-    pub signed: AtomicU64,
+    signed: AtomicU64,
     /// The UID of the cluster's namespace `kube-system`, once it is read; none: it has no such namespace.
-    pub cluster_uid: OnceCell<Option<String>>,
+    cluster_uid: OnceCell<Option<String>>,
 }
 
 impl Claimant {
-    pub fn hub(&self) -> Option<Hub> {
-        let hub = self.hub.lock();
-        hub.clone()
+    pub fn new(connection: Arc<Connection>, works: Arc<Works>) -> Self {
+        Self {
+            connection,
+            works,
+            hub: Mutex::default(),
+            signed: AtomicU64::new(0),
+            cluster_uid: OnceCell::new(),
+        }
+    }
+
+    pub fn act_for(&self, hub: Hub) {
+        *self.hub.lock() = Some(hub);
+    }
+
+    /// Call this before each write.
+    ///
+    /// # Errors
+    /// `Rejected`, with a message for people, if another hub manages the cluster.
+    pub async fn may_write(&self) -> Result<(), ApiError> {
+        match self.verify(Intent::Write).await? {
+            Some(elsewhere) => Err(ApiError::Rejected(elsewhere.message)),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns why this hub must not do what it intends, if it must not.
+    pub async fn verify(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
+        let Some(hub) = self.hub.lock().clone() else {
+            return Ok(None);
+        };
+        // The hub's account and its claim are no sources, and must not stay after the cluster has left.
+        if intent != Intent::Leave && self.cluster_uid().await? == Some(uid_of(&hub.name)) {
+            return Ok(Some(Elsewhere::the_hub(&self.connection.cluster)));
+        }
+        self.settle_claim(&hub, intent).await
+    }
+
+    /// The UID of the cluster's namespace `kube-system`. Credentials that were created by hand may not allow reading
+    /// it.
+    async fn cluster_uid(&self) -> Result<Option<&str>, ApiError> {
+        let writer = &self.connection.writer;
+        let read = || async {
+            let namespace = writer.get::<Namespace>(None, "kube-system").await?;
+            Ok(namespace.and_then(|namespace| namespace.metadata.uid))
+        };
+        match self.cluster_uid.get_or_try_init(read).await {
+            Ok(uid) => Ok(uid.as_deref()),
+            Err(ApiError::Rejected(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Reads the claim, and signs or contests it if the intended step requires that.
+    async fn settle_claim(&self, hub: &Hub, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
+        let (signed, cluster) = (&self.signed, &self.connection.cluster);
+        let work_lock = self.works.lock(NAME);
+        let mut held = None;
+        let mut bypass_cache = matches!(intent, Intent::Remove | Intent::Leave);
+        for _ in 0..TRIES {
+            let read = match bypass_cache {
+                true => self.works.read(NAME).await?,
+                false => self.works.find(NAME).await?,
+            };
+            let claim = read.as_ref().and_then(Claim::of);
+            let version = read.as_ref().and_then(version);
+            let signed_at = signed.load(Ordering::SeqCst);
+            // If an older signature than this process' own is back, the cluster's API server was restored.
+            let is_later = version.is_none_or(|version| version > signed_at);
+            let me = Me {
+                hub: &hub.name,
+                session: hub.session(),
+                has_signed: hub.seat.is_elected() && signed_at > 0 && is_later,
+                has_lost: hub.has_lost,
+            };
+            let verdict = decide(me, claim.as_ref());
+            if let Some(elsewhere) = explain(me, verdict, claim.as_ref(), cluster) {
+                signed.store(0, Ordering::SeqCst);
+                return Ok(Some(elsewhere));
+            }
+            if verdict == Verdict::Ours {
+                signed.store(version.unwrap_or(1), Ordering::SeqCst);
+            }
+            if is_enough(intent, verdict, claim.as_ref()) {
+                return Ok(None);
+            }
+            if held.is_none() {
+                // If many callers find this at the same time, only one writes.
+                held = Some(work_lock.lock().await);
+                continue;
+            }
+            // The lease is read after the claim, so a former leader can't overwrite its successor's signature.
+            if !hub.seat.is_held().await? {
+                return Err(ApiError::transient(NOT_LEADER));
+            }
+            let mut next = next(me, verdict, claim.as_ref(), cluster);
+            next.leaves = intent == Intent::Leave;
+            let is_written = Box::pin(self.put_claim(&next, read.as_ref())).await?;
+            if !is_written {
+                bypass_cache = true;
+            } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
+                clock::sleep(OBJECTION).await;
+                bypass_cache = true;
+            }
+        }
+        Err(ApiError::transient("the cluster's claim keeps changing"))
+    }
+
+    /// Writes a claim. Returns false if another hub wrote first.
+    async fn put_claim(&self, next: &Claim, read: Option<&AppliedWork>) -> Result<bool, ApiError> {
+        let owner = match read {
+            Some(_) => None,
+            None => self.account().await?,
+        };
+        let (work, writer) = (next.onto(read, owner), &self.connection.writer);
+        let written = match read {
+            Some(_) => writer.replace(&work).await,
+            None => writer.create(&work).await,
+        };
+        match written {
+            Ok(live) => {
+                self.works.observe(live);
+                Ok(true)
+            }
+            Err(ApiError::Conflict(_) | ApiError::AlreadyExists(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The account that owns the claim. If the hub's credentials were created by hand, there may be no such account,
+    /// or no right to read it.
+    async fn account(&self) -> Result<Option<OwnerReference>, ApiError> {
+        let writer = &self.connection.writer;
+        match writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await {
+            Ok(role) => Ok(role.and_then(|role| role.uid()).as_deref().map(account)),
+            Err(ApiError::Rejected(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Removes the hub's account and claim, unless another hub manages the cluster.
+    pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
+        if self.verify(Intent::Leave).await?.is_some() {
+            return Ok(Rights::Gone);
+        }
+        // A claim that the account owns is deleted with it.
+        if let Some(claim) = self.works.cached(NAME)
+            && claim.owner_references().is_empty()
+        {
+            self.connection.writer.delete_claim(&claim).await?;
+        }
+        let role = ApiResource::erase::<ClusterRole>(&());
+        let id = ManifestId {
+            name: SERVICE_ACCOUNT.to_owned(),
+            ..ManifestId::default()
+        };
+        self.connection.writer.delete_rights().await?;
+        match self.connection.writer.get_dyn(&role, &id).await {
+            Ok(Some(_)) => Ok(Rights::Going),
+            Ok(None) | Err(ApiError::Rejected(_) | ApiError::Unauthorized(_)) => Ok(Rights::Gone),
+            Err(error) => Err(error),
+        }
     }
 }
 
-impl Hub {
-    /// The signature of this process. Without a leader election, its successor uses the same one, because nobody
-    /// could distinguish the two from two copies of the hub.
-    pub(crate) fn session(&self) -> &str {
-        if self.seat.is_elected() {
-            self.seat.identity()
-        } else {
-            "without-leader-election"
-        }
+/// Whether the intended step requires no change of the claim.
+fn is_enough(intent: Intent, verdict: Verdict, claim: Option<&Claim>) -> bool {
+    let leaves = claim.is_some_and(|claim| claim.leaves);
+    match intent {
+        Intent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
+        Intent::Read => verdict != Verdict::Contest && claim.is_some(),
+        Intent::Write | Intent::Remove => verdict == Verdict::Ours && !leaves,
     }
 }

@@ -5,17 +5,9 @@
 //! three when the hub deletes the ClusterRole. The ClusterRole itself is deleted last (foreground), so that a later
 //! `join` can see whether the removal has finished.
 
-use k8s_openapi::api::rbac::v1::ClusterRole;
-use kube::ResourceExt;
-use kube::core::ApiResource;
 use serde_json::{Value, json};
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_cluster::ApiError;
-
-use crate::join::claim::{self, Intent};
-use crate::member::Member;
-
 pub use windlass_api::names::{GUARD, SERVICE_ACCOUNT};
 pub use windlass_render::manifest::is_own;
 
@@ -53,40 +45,13 @@ pub fn own_rights() -> Value {
     ])
 }
 
-/// The progress of [`Member::remove_rights`].
+/// The progress of [`crate::Member::remove_rights`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rights {
     /// They are being removed. The last one still exists.
     Going,
     /// They are removed.
     Gone,
-}
-
-impl Member {
-    /// Removes all of the hub's own rights on the member at once, together with its claim. Safe to repeat. After this
-    /// call, a rejection means that the rights are removed. All hubs share the same account there, so nothing is
-    /// removed if another hub manages the cluster.
-    ///
-    /// # Errors
-    /// The member did not answer, or rejected the request.
-    pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
-        if self.verify_claim(Intent::Leave).await?.is_some() {
-            return Ok(Rights::Gone);
-        }
-        // A claim that the account owns is deleted with it.
-        if let Some(claim) = self.known_work(claim::NAME)
-            && claim.owner_references().is_empty()
-        {
-            self.writer.delete_claim(&claim).await?;
-        }
-        let role = ApiResource::erase::<ClusterRole>(&());
-        self.writer.delete_rights().await?;
-        match self.writer.get_dyn(&role, None, SERVICE_ACCOUNT).await {
-            Ok(Some(_)) => Ok(Rights::Going),
-            Ok(None) | Err(ApiError::Rejected(_) | ApiError::Unauthorized(_)) => Ok(Rights::Gone),
-            Err(error) => Err(error),
-        }
-    }
 }
 
 /// The objects to apply first, in this order. The ClusterRole is last, because it will own the others.

@@ -5,31 +5,35 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
-use windlass_api::conditions::ManifestReason;
-use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{Case, Cause, Permit, Verdict, decide, is_job};
+use windlass_render::deletion::{Cause, Permit, Verdict, is_job};
 use windlass_render::immutable::{is_immutable, with_advice};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
-use crate::member::Member;
-use crate::pass::item::{Facts, Item, Todo};
+use crate::client::connection::Connection;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, Todo};
+use crate::pass::overwrite::overwrite;
 use crate::rules::field_path::Extent;
 use crate::rules::filled::left_to_cluster;
-use crate::rules::marks::{as_json, is_written_by_others, prepared, probe_name, state_of};
+use crate::rules::marks::{is_written_by_others, prepared, probe_name, state_of};
 use crate::rules::waves::wave;
+use crate::watch::watchers::Watchers;
 
-impl Member {
+/// Applies the objects of one pass.
+pub(crate) struct WaveApplier<'a> {
+    pub connection: &'a Connection,
+    pub watchers: &'a Watchers,
+    pub facts: &'a Facts,
+}
+
+impl WaveApplier<'_> {
     /// Applies the objects that need it. If one fails, the others are still applied.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub(crate) async fn apply_waves(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
+    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
         let mut waves: Vec<u16> = items
             .iter()
@@ -43,10 +47,10 @@ impl Member {
                 .iter_mut()
                 .filter(|item| is_due(item) && wave(item.id()) == number)
                 .collect();
-            let requests = batch.iter().map(|item| self.apply(item, facts).boxed());
-            let answers = self.all(requests.collect()).await;
+            let requests = batch.iter().map(|item| self.apply(item).boxed());
+            let answers = self.connection.all(requests.collect()).await;
             for (item, answer) in batch.into_iter().zip(answers) {
-                self.settle(item, answer, facts)?;
+                self.settle(item, answer)?;
             }
         }
         Ok(())
@@ -56,7 +60,6 @@ impl Member {
         &self,
         item: &mut Item<'_>,
         answer: Result<DynamicObject, Refusal>,
-        facts: &Facts,
     ) -> Result<(), ApiError> {
         let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
             return Ok(());
@@ -65,8 +68,8 @@ impl Member {
             Ok(live) => {
                 let before = item.live.as_deref().map(state_of);
                 let changed = before.as_ref() != Some(&state_of(&live));
-                self.memory.applied(
-                    facts.work_name(),
+                self.watchers.memory.applied(
+                    self.facts.work_name(),
                     item.id(),
                     item.state_of(&live),
                     basis.put_back && changed,
@@ -78,7 +81,7 @@ impl Member {
                 item.took_fields = basis.takes_fields;
                 item.live = Some(Arc::new(live.clone()));
                 if let Some(kind) = &item.kind {
-                    self.watches.observe(kind, live);
+                    self.watchers.placed.observe(kind, live);
                 }
                 Ok(())
             }
@@ -88,25 +91,17 @@ impl Member {
                 );
                 Ok(())
             }
-            Err(Refusal::Answer(error @ ApiError::Unauthorized(_))) => Err(error),
             Err(Refusal::Answer(error)) => {
                 if is_unknown_kind(&error) {
-                    self.discovery.invalidate();
+                    self.connection.discovery.invalidate();
                 }
                 let message = explain(item.id(), &error);
-                self.failed(
-                    item,
-                    facts,
-                    ManifestReason::ManifestApplyFailed,
-                    &error,
-                    message,
-                );
-                Ok(())
+                item.fail_write(&self.watchers.memory, self.facts, error, message)
             }
         }
     }
 
-    async fn apply(&self, item: &Item<'_>, facts: &Facts) -> Result<DynamicObject, Refusal> {
+    async fn apply(&self, item: &Item<'_>) -> Result<DynamicObject, Refusal> {
         let (Some(kind), Todo::Apply(basis)) =
             (item.kind.as_ref().map(|kind| &kind.resource), &item.todo)
         else {
@@ -117,7 +112,7 @@ impl Member {
             || left_to_cluster(item.manifest, None, Extent::InManifest),
             |live| item.manifest_for(live),
         );
-        let mut object = prepared(&manifest, &facts.work)
+        let mut object = prepared(&manifest, &self.facts.work)
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
         if item.is_conditional || matches!(manifest, Cow::Owned(_)) {
             // The cluster may have changed the object since it was compared, or changed ignored fields again.
@@ -130,9 +125,9 @@ impl Member {
             object: &object,
             live: item.live.as_deref(),
             migration: basis.migration.as_ref(),
-            force: facts.takes_fields(),
+            force: self.facts.takes_fields(),
         };
-        let answer = self.overwrite(item, &application).await;
+        let answer = overwrite(self.connection, item, &application).await;
         match (answer, live) {
             (Err(Refusal::Answer(ApiError::Conflict(why))), _) if why.contains(MODIFIED) => {
                 Err(Refusal::Raced)
@@ -140,11 +135,8 @@ impl Member {
             (Err(Refusal::Answer(error @ ApiError::Rejected(_))), Some(live))
                 if is_immutable(error.message()) =>
             {
-                Err(match recreation(item, live, facts).await {
-                    Some(permit) => {
-                        self.delete_former(&application, (&permit, facts), error)
-                            .await
-                    }
+                Err(match recreation(item, live, self.facts).await {
+                    Some(permit) => self.delete_former(&application, &permit, error).await,
                     None => Refusal::Answer(error),
                 })
             }
@@ -157,22 +149,22 @@ impl Member {
     async fn delete_former(
         &self,
         application: &Application<'_>,
-        (permit, facts): (&Permit, &Facts),
+        permit: &Permit,
         refused: ApiError,
     ) -> Refusal {
         let mut probe = application.object.clone();
         probe.metadata.name = Some(probe_name(application.id));
-        if self
-            .writer
+        let writer = &self.connection.writer;
+        if writer
             .check_create_dyn(application.kind, &probe)
             .await
             .is_err()
         {
             return Refusal::Answer(refused);
         }
-        match self.writer.delete(application.kind, permit).await {
+        match writer.delete(application.kind, permit).await {
             Ok(()) => {
-                facts.demand.deleted(permit);
+                self.facts.demand.deleted(permit);
                 // The next look creates the new object.
                 Refusal::Raced
             }
@@ -190,12 +182,8 @@ async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Opt
         && entry.uid == live.metadata.uid
         && *applied != source.uid
         && demand.is_replaced(item.id(), applied).await;
-    let (object, cause) = (as_json(live), is_replaced.then_some(Cause::Replaced));
-    let mut case = Case::new((item.id(), &object), demand.placement(), cause, &[]);
-    case.is_adopted = entry.origin != Some(Origin::Created);
-    case.is_kept |= windlass_render::deletion::is_kept(&item.manifest.object);
-    case.protection = demand.protection();
-    match decide(&case) {
+    let cause = is_replaced.then_some(Cause::Replaced);
+    match item.replacement_verdict(live, facts, cause, false) {
         Verdict::Delete(permit) => Some(permit),
         _ => None,
     }

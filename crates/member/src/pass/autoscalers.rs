@@ -2,74 +2,75 @@
 
 use std::collections::{HashMap, HashSet};
 
-use kube::Api;
-use kube::api::{DynamicObject, ListParams};
-use kube::core::ApiResource;
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject};
+use kube::{Api, Client};
 use serde_json::Value;
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 
-use crate::member::Member;
-use crate::pass::item::{Facts, Item, Todo};
+use crate::pass::item::{Item, Todo};
+use crate::pass::planner::Planner;
 use crate::rules::ignored::{REPLICAS, target_of};
 
-impl Member {
-    /// Ignores replicas that an autoscaler on the cluster has set, before they would be reset. This is checked
-    /// whenever an object with other replicas would be applied. The result is remembered until the next check.
-    pub(crate) async fn leave_to_autoscalers(&self, items: &mut [Item<'_>], facts: &Facts) {
-        let mut by_namespace: HashMap<Option<String>, Vec<&mut Item<'_>>> = HashMap::new();
-        for item in items.iter_mut().filter(|item| is_rescaled(item)) {
-            let namespace = item.id().namespace.clone();
-            by_namespace.entry(namespace).or_default().push(item);
-        }
-        for (namespace, items) in by_namespace {
-            let scaled = match self.scaled_in(namespace.as_deref()).await {
-                Ok(scaled) => scaled,
-                Err(error) => {
-                    let why = format!("can't list the autoscalers: {}", error.message());
-                    items.into_iter().for_each(|item| item.wait(why.clone()));
-                    continue;
-                }
-            };
-            for item in items {
-                let id = item.id().any_version();
-                let is_scaled = scaled.contains(&id);
-                self.memory.note_scaled(&id, is_scaled);
-                if is_scaled != item.ignored.is_scaled {
-                    item.ignored.is_scaled = is_scaled;
-                    self.inspect_again(item, facts);
-                }
+/// Ignores replicas that an autoscaler on the cluster has set, before they would be reset. This is checked
+/// whenever an object with other replicas would be applied. The result is remembered until the next check.
+pub(crate) async fn leave_to_autoscalers(
+    client: &Client,
+    planner: &Planner<'_>,
+    items: &mut [Item<'_>],
+) {
+    let mut by_namespace: HashMap<Option<String>, Vec<&mut Item<'_>>> = HashMap::new();
+    for item in items.iter_mut().filter(|item| is_rescaled(item)) {
+        let namespace = item.id().namespace.clone();
+        by_namespace.entry(namespace).or_default().push(item);
+    }
+    for (namespace, items) in by_namespace {
+        let scaled = match scaled_in(client, namespace.as_deref()).await {
+            Ok(scaled) => scaled,
+            Err(error) => {
+                let why = format!("can't list the autoscalers: {}", error.message());
+                items.into_iter().for_each(|item| item.wait(why.clone()));
+                continue;
+            }
+        };
+        for item in items {
+            let id = item.id().any_version();
+            let is_scaled = scaled.contains(&id);
+            planner.memory.note_scaled(&id, is_scaled);
+            if is_scaled != item.ignored.is_scaled {
+                item.ignored.is_scaled = is_scaled;
+                planner.decide_again(item);
             }
         }
     }
+}
 
-    /// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
-    pub(crate) async fn scaled_in(
-        &self,
-        namespace: Option<&str>,
-    ) -> Result<HashSet<ManifestId>, ApiError> {
-        let Some(namespace) = namespace else {
-            return Ok(HashSet::new());
-        };
-        let kind = ApiResource {
-            group: "autoscaling".to_owned(),
-            version: "v1".to_owned(),
-            api_version: "autoscaling/v1".to_owned(),
-            kind: "HorizontalPodAutoscaler".to_owned(),
-            plural: "horizontalpodautoscalers".to_owned(),
-        };
-        let client = self.writer.client().clone();
-        let api: Api<DynamicObject> = Api::namespaced_with(client, namespace, &kind);
-        let found = api.list(&ListParams::default()).await;
-        let found = match found.map_err(ApiError::from_kube) {
-            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => return Ok(HashSet::new()),
-            found => found?,
-        };
-        let targets = found.items.iter();
-        Ok(targets
-            .filter_map(|found| target_of(Some(namespace), &found.data))
-            .collect())
-    }
+/// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
+pub(crate) async fn scaled_in(
+    client: &Client,
+    namespace: Option<&str>,
+) -> Result<HashSet<ManifestId>, ApiError> {
+    let Some(namespace) = namespace else {
+        return Ok(HashSet::new());
+    };
+    let kind = ApiResource {
+        group: "autoscaling".to_owned(),
+        version: "v1".to_owned(),
+        api_version: "autoscaling/v1".to_owned(),
+        kind: "HorizontalPodAutoscaler".to_owned(),
+        plural: "horizontalpodautoscalers".to_owned(),
+    };
+    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
+    let found = api.list(&ListParams::default()).await;
+    let found = match found.map_err(ApiError::from_kube) {
+        Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => return Ok(HashSet::new()),
+        found => found?,
+    };
+    let targets = found.items.iter();
+    Ok(targets
+        .filter_map(|found| target_of(Some(namespace), &found.data))
+        .collect())
 }
 
 /// Whether an existing object is about to be applied whose replicas differ from the manifest's.

@@ -5,29 +5,32 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::work::{
-    AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, Origin,
-};
+use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::Availability;
-use windlass_render::parent::{Parent, Rival, whose};
+use windlass_render::parent::whose;
 pub use windlass_render::revision::Kept;
 use windlass_render::revision::{Known, Standing, Unknown, judge, text_of};
 use windlass_status::defaults::EffectiveApply;
 
-use crate::join::claim::Intent;
-use crate::member::{Member, belongs_to_another};
-use crate::pass::item::{Facts, Item, Todo, WAIT, items, outcome};
+use crate::client::connection::Connection;
+use crate::client::works::{Works, belongs_to_another};
+use crate::join::claimant::{Claimant, Intent};
+use crate::pass::apply::WaveApplier;
+use crate::pass::facts::Facts;
+use crate::pass::follow::{follow, follow_availability, watch_kinds};
+use crate::pass::inspect::{Inspector, rule_out_outage};
+use crate::pass::item::{Item, WAIT, items, outcome};
 use crate::pass::outcome::{Desired, Outcome};
+use crate::pass::prune::prune;
+use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
+use crate::pass::replace_jobs::JobReplacer;
+use crate::pass::report_only::report_diff;
+use crate::pass::share::Sharer;
 use crate::removal::demand::Demand;
-use crate::removal::release::is_being_released;
-use crate::removal::remover::Fate;
-use crate::rules::inventory::{HANDED_OVER, Inventory};
-use crate::rules::jobs::JobState;
+use crate::removal::release::ensure_work;
+use crate::removal::remover::Remover;
+use crate::watch::watchers::Watchers;
 
-/// How often to check for a kind that is not available and can't be watched.
-const POLL: Duration = Duration::from_secs(5);
 /// How long to wait for a cluster that is not prepared.
 const UNPREPARED: Duration = Duration::from_secs(30);
 
@@ -37,60 +40,34 @@ enum Passed {
     Kept(Kept),
 }
 
-impl Member {
-    /// Does what is missing. This is level-triggered: call it whenever something may have changed.
-    pub async fn deliver(&self, desired: &Desired) -> Outcome {
-        match self.deliver_if_known(desired, None, None).await {
-            Ok(outcome) => outcome,
-            // Without a comparison, no version can be unknown.
-            Err(Kept { record, .. }) => Outcome {
-                unsupported: Some(format!("the cluster runs an unknown version: {record}")),
-                ..Outcome::default()
-            },
-        }
-    }
+/// One delivery of a desired state.
+pub(crate) struct Pass<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub watchers: &'a Watchers,
+    pub claimant: &'a Claimant,
+    pub remover: Remover<'a>,
+    pub desired: &'a Desired,
+    pub known: Option<&'a Known>,
+    pub demand: Option<&'a Arc<dyn Demand>>,
+}
 
-    /// As [`Self::deliver`], unless the cluster runs a version of the placement that the caller does not know.
-    ///
-    /// # Errors
-    /// The version that is kept, and why.
-    pub async fn deliver_known(&self, desired: &Desired, known: &Known) -> Result<Outcome, Kept> {
-        self.deliver_if_known(desired, Some(known), None).await
-    }
-
-    /// As [`Self::deliver_known`], for one of several placements. Objects that another one wants are handed over.
-    ///
-    /// # Errors
-    /// The version that is kept, and why.
-    pub async fn deliver_among(
-        &self,
-        desired: &Desired,
-        known: &Known,
-        demand: &Arc<dyn Demand>,
-    ) -> Result<Outcome, Kept> {
-        self.deliver_if_known(desired, Some(known), Some(demand))
-            .await
-    }
-
-    async fn deliver_if_known(
-        &self,
-        desired: &Desired,
-        known: Option<&Known>,
-        demand: Option<&Arc<dyn Demand>>,
-    ) -> Result<Outcome, Kept> {
-        let work_lock = self.work_lock(&desired.work_name);
+impl Pass<'_> {
+    /// Holds the lock of the Work, and tries once more if the AppliedWork has changed.
+    pub async fn run(&self) -> Result<Outcome, Kept> {
+        let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
-        let mut result = self.pass(desired, known, demand).await;
+        let mut result = self.attempt().await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
             // The AppliedWork has changed. It is read again, and everything is checked once more.
-            result = match self.read_work(&desired.work_name).await {
-                Ok(_) => self.pass(desired, known, demand).await,
+            result = match self.works.read(&self.desired.work_name).await {
+                Ok(_) => self.attempt().await,
                 Err(error) => Err(error),
             };
         }
         match result {
             Ok(passed) => {
-                self.note_contact();
+                self.connection.note_contact();
                 match passed {
                     Passed::Done(outcome) => Ok(outcome),
                     Passed::Kept(kept) => Err(kept),
@@ -105,7 +82,7 @@ impl Member {
             ApiError::NotFound(_) => Outcome {
                 unsupported: Some(format!(
                     "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} --member-context CONTEXT",
-                    self.cluster
+                    self.connection.cluster
                 )),
                 retry: Some(UNPREPARED),
                 ..Outcome::default()
@@ -117,38 +94,31 @@ impl Member {
         }
     }
 
-    async fn comparing_pass(
-        &self,
-        desired: &Desired,
-        known: Option<&Known>,
-    ) -> Result<Passed, ApiError> {
+    async fn report_only(&self) -> Result<Passed, ApiError> {
         if let Some(refused) = self.refused(Intent::Read).await? {
             return Ok(Passed::Done(refused));
         }
-        let work = self.work_or_empty(desired).await?;
+        let work = self.works.find_or_empty(&self.desired.work_name).await?;
         // Only the binding's status records an unknown version. A report of differences would erase that record.
         let why = Unknown::Version;
-        if known.is_some_and(|known| judge(&work, desired.digest, known) == Standing::Kept(why)) {
-            let record = text_of(&work).unwrap_or_default().to_owned();
-            return Ok(Passed::Kept(Kept { why, record }));
+        if self.standing(&work) == Standing::Kept(why) {
+            return Ok(kept(&work, why));
         }
-        let facts = Facts::new(desired, None, work);
-        self.report_diff(desired, &facts).await.map(Passed::Done)
+        let facts = Facts::new(self.desired, None, work);
+        let inspector = self.inspector(&facts);
+        report_diff(&inspector, self.desired)
+            .await
+            .map(Passed::Done)
     }
 
-    async fn pass(
-        &self,
-        desired: &Desired,
-        known: Option<&Known>,
-        demand: Option<&Arc<dyn Demand>>,
-    ) -> Result<Passed, ApiError> {
-        if EffectiveApply::of(Some(&desired.strategy)).reports_diff() {
-            self.causes.end(&desired.work_name);
-            return self.comparing_pass(desired, known).await;
+    async fn attempt(&self) -> Result<Passed, ApiError> {
+        if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
+            self.watchers.causes.end(&self.desired.work_name);
+            return self.report_only().await;
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
         // it must write.
-        let intent = if self.has_work(&desired.work_name) {
+        let intent = if self.works.may_exist(&self.desired.work_name) {
             Intent::Read
         } else {
             Intent::Write
@@ -156,64 +126,61 @@ impl Member {
         if let Some(refused) = self.refused(intent).await? {
             return Ok(Passed::Done(refused));
         }
-        let work = match self.work_for(desired).await? {
+        let work = match self.work_for().await? {
             Ok(work) => work,
             Err(outcome) => return Ok(Passed::Done(outcome)),
         };
-        let standing = known.map_or(Standing::Ours, |known| judge(&work, desired.digest, known));
+        let standing = self.standing(&work);
         if let Standing::Kept(why) = standing {
-            let record = text_of(&work).unwrap_or_default().to_owned();
-            return Ok(Passed::Kept(Kept { why, record }));
+            return Ok(kept(&work, why));
         }
-        let items = items(desired);
+        let items = items(self.desired);
         if work.metadata.deletion_timestamp.is_some() {
             return Ok(Passed::Done(ending(&work, items)));
         }
-        let mut facts = Facts::new(desired, known.map(|known| known.wanted.clone()), work);
+        let revision = self.known.map(|known| known.wanted.clone());
+        let mut facts = Facts::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
-        if let Some(demand) = demand {
+        if let Some(demand) = self.demand {
             facts.demand = Arc::clone(demand);
         }
-        self.converge(desired, items, facts).await.map(Passed::Done)
+        self.converge(items, facts).await.map(Passed::Done)
     }
 
     /// Applies, prunes and records.
     async fn converge(
         &self,
-        desired: &Desired,
         mut items: Vec<Item<'_>>,
         mut facts: Facts,
     ) -> Result<Outcome, ApiError> {
-        self.resolve(&mut items, &facts).await?;
-        self.watches.mirror(&desired.work_name, desired.mirror);
-        self.claim(&desired.work_name, &items).await;
-        self.inspect(&mut items, &facts).await?;
-        self.leave_to_autoscalers(&mut items, &facts).await;
-        self.rule_out_outage(&mut items).await?;
-        self.rule_out_deletion(&items, &facts).await?;
+        let (connection, works, watchers) = (self.connection, self.works, self.watchers);
+        let name = &self.desired.work_name;
+        self.inspector(&facts).resolve(&mut items).await?;
+        watch_kinds(&watchers.placed, self.desired, &items).await;
+        self.inspector(&facts).inspect(&mut items).await?;
+        rule_out_outage(connection, &mut items).await?;
+        rule_out_deletion(works, &items, &facts).await?;
         if writes(&items, &facts)
             && let Some(refused) = self.refused(Intent::Write).await?
         {
             return Ok(refused);
         }
-        self.write_ahead(&items, &mut facts).await?;
-        self.replace_jobs(&mut items, &facts).await?;
-        self.apply_waves(&mut items, &facts).await?;
-        self.share(&mut items, &facts).await?;
-        self.rule_out_outage(&mut items).await?;
-        let pruned = self.prune(&mut items, &mut facts).await?;
-        self.record(&items, &mut facts).await?;
-        self.find_additions(&mut items, &facts).await?;
-        self.rule_out_outage(&mut items).await?;
-        self.poll(&mut items);
-        self.causes.note(&desired.work_name, &items);
-        let again = self.follow(&items, &facts).await;
+        write_ahead(works, &items, &mut facts).await?;
+        self.write(&mut items, &facts).await?;
+        rule_out_outage(connection, &mut items).await?;
+        let pruned = prune(&self.remover, &watchers.placed, &mut items, &mut facts).await?;
+        record_result(works, &items, &mut facts).await?;
+        let inspector = self.inspector(&facts);
+        inspector.comparer().find_additions(&mut items).await?;
+        rule_out_outage(connection, &mut items).await?;
+        follow_availability(watchers, name, &mut items);
+        let again = follow(watchers, &items, &facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,
             stuck: pruned.stuck,
             ..outcome(&items, again.into_iter().chain(pruned.retry).min())
         };
-        if desired.mirror {
+        if self.desired.mirror {
             for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
                 manifest.live = item.applied_object();
             }
@@ -221,51 +188,59 @@ impl Member {
         Ok(outcome)
     }
 
-    /// The AppliedWork of a placement. It is created if it does not exist.
-    pub(crate) async fn ensure_work(
-        &self,
-        parent: &Parent,
-        name: &str,
-        namespace: &str,
-    ) -> Result<AppliedWork, ApiError> {
-        let mut known = self.find_work(name).await?;
-        if let Some(work) = known.take_if(|work| is_being_released(work)) {
-            // The process that started the release may no longer exist.
-            self.release_all(work, Fate::Left).await?;
-            known = self.read_work(name).await?;
-        }
-        self.own_or_create(known, parent, (name, namespace)).await
+    /// Writes the objects that need it.
+    async fn write(&self, items: &mut [Item<'_>], facts: &Facts) -> Result<(), ApiError> {
+        let (connection, watchers) = (self.connection, self.watchers);
+        let (writer, memory) = (&connection.writer, &*watchers.memory);
+        let jobs = JobReplacer {
+            writer,
+            memory,
+            facts,
+        };
+        jobs.run(items).await?;
+        let waves = WaveApplier {
+            connection,
+            watchers,
+            facts,
+        };
+        waves.run(items).await?;
+        let namespaces = Sharer {
+            writer,
+            works: self.works,
+            claimant: self.claimant,
+            memory,
+            facts,
+        };
+        namespaces.run(items).await
     }
 
-    /// The AppliedWork that was found, labelled with its placement, or else a new one.
-    pub(crate) async fn own_or_create(
-        &self,
-        known: Option<AppliedWork>,
-        parent: &Parent,
-        (name, namespace): (&str, &str),
-    ) -> Result<AppliedWork, ApiError> {
-        if let Some(work) = known {
-            if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
-                return self.marked(work, parent).await;
-            }
-            return Ok(work);
+    fn inspector<'f>(&'f self, facts: &'f Facts) -> Inspector<'f> {
+        Inspector {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+            facts,
         }
-        let spec = AppliedWorkSpec {
-            work_name: name.to_owned(),
-            work_namespace: namespace.to_owned(),
-        };
-        let mut work = AppliedWork::new(name, spec);
-        parent.mark(&mut work.metadata);
-        let work = self.writer.create(&work).await?;
-        self.observe_work(work.clone());
-        Ok(work)
+    }
+
+    fn standing(&self, work: &AppliedWork) -> Standing {
+        let judged = |known| judge(work, self.desired.digest, known);
+        self.known.map_or(Standing::Ours, judged)
+    }
+
+    /// The outcome for a cluster that another hub manages; none if this hub may continue.
+    async fn refused(&self, intent: Intent) -> Result<Option<Outcome>, ApiError> {
+        let elsewhere = self.claimant.verify(intent).await?;
+        Ok(elsewhere.map(|elsewhere| Outcome {
+            unsupported: Some(elsewhere.message),
+            ..Outcome::default()
+        }))
     }
 
     /// The AppliedWork for the desired state, or why there can't be one.
-    async fn work_for(&self, desired: &Desired) -> Result<Result<AppliedWork, Outcome>, ApiError> {
-        let work = self
-            .ensure_work(&desired.parent, &desired.work_name, &desired.work_namespace)
-            .await?;
+    async fn work_for(&self) -> Result<Result<AppliedWork, Outcome>, ApiError> {
+        let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
+        let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
         let refused = |message, retry| {
             Ok(Err(Outcome {
                 unsupported: Some(message),
@@ -273,10 +248,10 @@ impl Member {
                 ..Outcome::default()
             }))
         };
-        if let Some(message) = belongs_to_another(&work, &desired.work_namespace) {
+        if let Some(message) = belongs_to_another(&work, namespace) {
             return refused(message, UNPREPARED);
         }
-        if whose(&work).is_some_and(|placement| placement != desired.parent.placement) {
+        if whose(&work).is_some_and(|placement| placement != self.desired.parent.placement) {
             // Another placement got the name at the same moment. The next look uses the other name.
             let message = format!(
                 "AppliedWork {} belongs to another placement",
@@ -286,183 +261,11 @@ impl Member {
         }
         Ok(Ok(work))
     }
-
-    async fn claim(&self, work: &str, items: &[Item<'_>]) {
-        let kinds: Vec<&KnownKind> = items.iter().filter_map(|item| item.kind.as_ref()).collect();
-        self.watches.claim(work, &kinds).await;
-    }
-
-    /// A failed request may be due to that object (its webhook is down) or to the whole cluster.
-    pub(crate) async fn rule_out_outage(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
-        let mut any = false;
-        for item in items {
-            any |= std::mem::take(&mut item.outage);
-        }
-        if any { self.answers().await } else { Ok(()) }
-    }
-
-    /// If somebody deletes an AppliedWork and keeps its objects, the cluster removes their owner references. The hub
-    /// may see that before the deletion. If it restored the owner references then, the cluster would delete the
-    /// objects with the AppliedWork. Likewise, after a restore of the cluster, the hub may see that objects are missing
-    /// before it sees that their AppliedWork is. An object that must be recorded first needs no check: that write fails.
-    async fn rule_out_deletion(&self, items: &[Item<'_>], facts: &Facts) -> Result<(), ApiError> {
-        let gets_owner_again = |item: &Item<'_>| match &item.todo {
-            Todo::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
-            _ => false,
-        };
-        if !items.iter().any(gets_owner_again) {
-            return Ok(());
-        }
-        let work = self.read_work(facts.work_name()).await?;
-        let is_there = work.is_some_and(|work| {
-            work.uid().as_ref() == Some(&facts.work_uid)
-                && work.metadata.deletion_timestamp.is_none()
-        });
-        match is_there {
-            true => Ok(()),
-            false => Err(ApiError::Conflict(format!(
-                "AppliedWork {} is being deleted",
-                facts.work_name()
-            ))),
-        }
-    }
-
-    /// Records what is about to be applied, so that a crash leaves no unknown objects.
-    async fn write_ahead(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
-        let mut any = false;
-        for item in items {
-            let note = match &item.todo {
-                Todo::Apply(basis) => basis.note,
-                Todo::KeepDrift(note) => *note,
-                Todo::Nothing | Todo::Read | Todo::Compare => continue,
-            };
-            if let (Some(origin), Some(kind)) = (note, &item.kind) {
-                any |=
-                    facts
-                        .inventory
-                        .record(item.ordinal, item.id(), &kind.resource.plural, origin);
-            }
-            let Some(entry) = facts.inventory.get_mut(item.id()) else {
-                continue;
-            };
-            // After a crash, the old digest would make the hub's own change look like drift, or a Job that was never
-            // created look finished.
-            let misleads = match &item.live {
-                Some(_) => facts.apply.keeps_drift() && !item.is_conditional,
-                None => JobState::recorded(entry, item.manifest).is_some(),
-            };
-            any |= misleads && entry.digest.take().is_some();
-        }
-        if any {
-            facts.work = self
-                .put(&facts.work, facts.inventory.clone(), facts.begun())
-                .await?;
-        }
-        Ok(())
-    }
-
-    /// Records what was applied, if that has changed.
-    async fn record(&self, items: &[Item<'_>], facts: &mut Facts) -> Result<(), ApiError> {
-        for item in items
-            .iter()
-            .filter(|item| item.problem.is_none() && !item.is_shared)
-        {
-            if let Some(entry) = facts.inventory.get_mut(item.id()) {
-                update_entry(entry, item, facts.apply);
-            }
-        }
-        let previous = facts.work.status.clone().unwrap_or_default();
-        // Otherwise objects that must be released would be deleted once the cluster's version counts as that of this
-        // placement.
-        let is_released = || {
-            let surplus = facts.inventory.surplus(items.iter().map(Item::id));
-            !facts.is_taken || surplus.is_empty()
-        };
-        let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
-        let is_same =
-            facts.inventory.entries() == previous.applied_resources.as_deref().unwrap_or_default();
-        let digest = match (complete, is_same) {
-            (true, _) => Some(facts.record()),
-            (false, true) => previous.digest.clone(),
-            (false, false) => facts.begun(),
-        };
-        if !is_same || digest != previous.digest {
-            self.put(&facts.work, facts.inventory.clone(), digest)
-                .await?;
-        }
-        Ok(())
-    }
-
-    async fn put(
-        &self,
-        work: &AppliedWork,
-        inventory: Inventory,
-        digest: Option<String>,
-    ) -> Result<AppliedWork, ApiError> {
-        let mut changed = work.clone();
-        changed.status = Some(AppliedWorkStatus {
-            applied_resources: inventory.into_status(),
-            digest,
-        });
-        self.put_work_status(&changed).await
-    }
-
-    /// Kinds that can't be watched don't report when they become available.
-    fn poll(&self, items: &mut [Item<'_>]) {
-        for item in items.iter_mut().filter(|item| item.retry.is_none()) {
-            let waits = matches!(
-                item.outcome().available,
-                Some(Availability::NotYet(_) | Availability::Failed(_))
-            );
-            if waits
-                && item
-                    .kind
-                    .as_ref()
-                    .is_some_and(|kind| !self.watches.is_watched(kind))
-            {
-                item.retry = Some(POLL);
-            }
-        }
-    }
 }
 
-/// Records the result of an item without a problem.
-fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: EffectiveApply) {
-    let live = item.live.as_deref();
-    let job = live.map_or(item.deleted_job, |live| JobState::of(item.id(), live));
-    let job = job.map(|state| state.record(item.manifest));
-    let Some(live) = live else {
-        entry.digest = job.or(entry.digest.take());
-        return;
-    };
-    let digest = job.or_else(|| Some(item.record(apply)));
-    let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
-    let source = item.manifest.source.as_ref();
-    let source = source.map(|source| source.uid.clone());
-    // After a restore, the hub's object has another UID and the same content. A later change must not look like a
-    // replacement.
-    let is_known = is_known
-        && entry.ordinal != HANDED_OVER
-        && (entry.source_uid.is_none() || entry.source_uid == source);
-    // Others may change fields that the manifest does not set, which also changes the generation. That does not concern
-    // this placement.
-    if is_known && (!item.applied || entry.generation == live.metadata.generation) {
-        return;
-    }
-    if item.met {
-        entry.origin = Some(Origin::Adopted);
-    }
-    if item.took_fields {
-        entry.manages_fields = Some(true);
-    }
-    entry.source_uid = source;
-    entry.uid.clone_from(&live.metadata.uid);
-    entry.version = Some(item.id().version.clone());
-    entry.digest = digest;
-    // The recorded generation proves that an object matches its manifest.
-    let matches = item.differences().is_none() && item.retry.is_none();
-    entry.generation = live.metadata.generation.filter(|_| matches);
-    entry.ordinal = i32::try_from(item.ordinal).unwrap_or(i32::MAX);
+fn kept(work: &AppliedWork, why: Unknown) -> Passed {
+    let record = text_of(work).unwrap_or_default().to_owned();
+    Passed::Kept(Kept { why, record })
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
@@ -476,16 +279,4 @@ fn ending(work: &AppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
         .filter(|item| item.problem.is_none())
         .for_each(|item| item.wait(message.clone()));
     outcome(&items, None)
-}
-
-/// Whether something will be written on the cluster.
-fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
-    let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
-    let is_complete = items.iter().all(|item| item.problem.is_none());
-    items.iter().any(applies)
-        || is_complete && text_of(&facts.work) != Some(&facts.record())
-        || !facts
-            .inventory
-            .surplus(items.iter().map(Item::id))
-            .is_empty()
 }

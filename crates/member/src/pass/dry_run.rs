@@ -10,7 +10,6 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
@@ -23,9 +22,11 @@ use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use crate::client::applier::{needs_last_version, repeats_a_key};
-use crate::member::Member;
+use crate::client::connection::Connection;
 use crate::pass::apply::{MODIFIED, explain};
-use crate::pass::item::{Facts, Item, Todo, WAIT};
+use crate::pass::autoscalers::scaled_in;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::Subject;
 use crate::rules::additions::Additions;
 use crate::rules::changed_fields::{between, comparable, estimate};
@@ -34,13 +35,11 @@ use crate::rules::ignored::REPLICAS;
 use crate::rules::marks::{Marks, as_json, sendable};
 use crate::rules::schema::{Schema, counts_generations};
 use crate::rules::stamps::{Versions, unstamped};
-use crate::watch::memory::Comparison;
-use crate::watch::unmarked::{Coverage, Read, fingerprint};
+use crate::watch::memory::{Comparison, Memory};
+use crate::watch::unmarked::fingerprint;
 
 /// How often a comparison starts again because the object has changed.
 const TRIES: usize = 8;
-/// Interval between comparisons of objects that can't be watched.
-const POLL: Duration = Duration::from_secs(30);
 
 /// What a live object is compared with.
 #[derive(Clone, Copy)]
@@ -66,29 +65,26 @@ pub(crate) struct Sides {
     pub rejection: Option<ApiError>,
 }
 
-impl Item<'_> {
-    /// For a failed comparison that does not decide whether the object counts as applied.
-    pub(crate) fn compare_later(&mut self, error: &ApiError) {
-        (self.todo, self.retry, self.outage) = (Todo::Nothing, Some(POLL), error.is_outage());
-    }
+/// Compares the objects of one pass with their manifests.
+pub(crate) struct Comparer<'a> {
+    pub connection: &'a Connection,
+    pub memory: &'a Memory,
+    pub facts: &'a Facts,
 }
 
-impl Member {
+impl Comparer<'_> {
     /// Compares some items that have a live object. Returns each with whether that worked.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub(crate) async fn compare_all<'i, 'm>(
+    pub async fn compare_all<'i, 'm>(
         &self,
         items: &'i mut [Item<'m>],
-        facts: &Facts,
         which: impl Fn(&Item<'_>) -> bool,
     ) -> Result<Vec<(&'i mut Item<'m>, Result<(), ApiError>)>, ApiError> {
         let mut chosen: Vec<_> = items.iter_mut().filter(|item| which(item)).collect();
-        let requests = chosen
-            .iter_mut()
-            .map(|item| self.compare(item, facts).boxed());
-        let answers = self.all(requests.collect()).await;
+        let requests = chosen.iter_mut().map(|item| self.compare(item).boxed());
+        let answers = self.connection.all(requests.collect()).await;
         let pairs = chosen.into_iter().zip(answers);
         pairs
             .map(|pair| match pair {
@@ -98,14 +94,14 @@ impl Member {
             .collect()
     }
 
-    async fn compare(&self, item: &mut Item<'_>, facts: &Facts) -> Result<(), ApiError> {
+    async fn compare(&self, item: &mut Item<'_>) -> Result<(), ApiError> {
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
         // With whenToApply Always, this comparison only decides whether an apply is needed.
         let option = match matches!(item.todo, Todo::Compare) && !item.is_conditional {
             true => ComparisonOption::PartialComparison,
-            false => facts.apply.comparison,
+            false => self.facts.apply.comparison,
         };
         let inputs = json!([
             fingerprint(&live.metadata, counts_generations(&item.id().kind)),
@@ -113,7 +109,9 @@ impl Member {
             option
         ]);
         let inputs = Digest::of_json(&inputs);
-        item.comparison = self.memory.comparison(facts.work_name(), item.id(), inputs);
+        item.comparison = self
+            .memory
+            .comparison(self.facts.work_name(), item.id(), inputs);
         if item.comparison.is_none() {
             let sides = self.sides(item, &live, option.into()).await?;
             let mut fields = between(item.id(), &sides.hub, &sides.member);
@@ -127,7 +125,7 @@ impl Member {
     }
 
     /// Both versions of an object. If it changes meanwhile, they describe its newer state.
-    pub(crate) async fn sides(
+    pub async fn sides(
         &self,
         item: &Item<'_>,
         live: &DynamicObject,
@@ -138,24 +136,24 @@ impl Member {
             item.id(),
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
-        let mut live = Cow::Borrowed(live);
+        let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
         let lacks_managers = item.needs_managers() && live.metadata.managed_fields.is_none();
         let is_forced = matches!(against, Against::DryRun { force: true });
         for attempt in 0..TRIES {
             if attempt > 0 || lacks_managers {
-                let newer = self.writer.get_dyn(kind, id.namespace.as_deref(), &id.name);
-                live = Cow::Owned(newer.await?.ok_or_else(changing)?);
+                live = Cow::Owned(writer.get_dyn(kind, id).await?.ok_or_else(changing)?);
             }
             let manifest = self.without_ignored(item, &live, against).await?;
             let answer = match against {
                 Against::Manifest => Ok(manifest.object.clone()),
                 Against::DryRun { force } => {
                     let subject = Subject {
+                        writer,
                         kind,
                         id,
                         live: &live,
                     };
-                    self.dry_run(subject, (item, &manifest), force).await
+                    dry_run(subject, (item, &manifest), force).await
                 }
             };
             let (hub, rejection) = match answer {
@@ -185,12 +183,13 @@ impl Member {
         live: &DynamicObject,
         against: Against,
     ) -> Result<Cow<'m, Manifest>, ApiError> {
-        let mut ignored = item.ignored.clone();
+        let (id, mut ignored) = (item.id(), item.ignored.clone());
         if !ignored.pointers.contains(REPLICAS)
             && live.data.pointer(REPLICAS) != item.manifest.object.pointer(REPLICAS)
         {
-            let scaled = self.scaled_in(item.id().namespace.as_deref()).await?;
-            ignored.is_scaled = scaled.contains(&item.id().any_version());
+            let scaled =
+                scaled_in(self.connection.writer.client(), id.namespace.as_deref()).await?;
+            ignored.is_scaled = scaled.contains(&id.any_version());
         }
         let extent = match against {
             Against::Manifest => Extent::All,
@@ -199,80 +198,17 @@ impl Member {
         Ok(ignored.with_live_values(item.manifest, live, extent))
     }
 
-    /// What an apply would make of an object.
-    async fn dry_run(
-        &self,
-        subject: Subject<'_>,
-        (item, manifest): (&Item<'_>, &Manifest),
-        force: bool,
-    ) -> Result<Value, ApiError> {
-        let live = subject.live;
-        let mut object = sendable(manifest, &Marks::default())
-            .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-        // The answer must be based on the state that it is compared with.
-        object
-            .metadata
-            .resource_version
-            .clone_from(&live.metadata.resource_version);
-        let answer = self.writer.check_apply_dyn(subject.kind, &object, force);
-        let mut answer = answer.await.map(|answer| as_json(&answer));
-        if force {
-            let additions = Additions::of(manifest, &object, live, &item.ignored.managers);
-            answer = self.overwritten(subject, &additions, answer).await;
-        }
-        self.without_stamps(subject, manifest, &answer?).await
-    }
-
-    /// The answer to a dry run in [`comparable`] form, without what webhooks add to every write.
-    async fn without_stamps(
-        &self,
-        subject: Subject<'_>,
-        manifest: &Manifest,
-        answer: &Value,
-    ) -> Result<Value, ApiError> {
-        let [answer, wanted, live] = [answer, &manifest.object, &as_json(subject.live)]
-            .map(|object| comparable(manifest, object));
-        let without = |touched: Option<&Value>| {
-            let versions = Versions {
-                manifest: &wanted,
-                live: &live,
-                touched,
-            };
-            unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
-        };
-        // Most answers have nothing that could be a stamp.
-        if without(None) == answer {
-            return Ok(answer);
-        }
-        match self.try_patch(subject, json_patch::Patch::default()).await {
-            Ok(touched) => Ok(without(Some(&comparable(manifest, &as_json(&touched))))),
-            // A policy may reject the object as it is, and accept the manifest.
-            Err(ApiError::Rejected(_)) => Ok(answer),
-            Err(error) => Err(error),
-        }
-    }
-
-    pub(crate) fn comparison_failed(
-        &self,
-        item: &mut Item<'_>,
-        facts: &Facts,
-        reason: ManifestReason,
-        error: &ApiError,
-    ) {
+    pub fn comparison_failed(&self, item: &mut Item<'_>, reason: ManifestReason, error: &ApiError) {
         let message = format!(
             "can't compare it with its manifest: {}",
             explain(item.id(), error)
         );
-        self.failed(item, facts, reason, error, message);
+        item.fail(self.memory, self.facts, reason, error, message);
     }
 
     /// With FullComparison, an applied object has drifted if it has fields that the manifest lacks.
-    pub(crate) async fn find_additions(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
-        if facts.apply.comparison != ComparisonOption::FullComparison {
+    pub async fn find_additions(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+        if self.facts.apply.comparison != ComparisonOption::FullComparison {
             return Ok(());
         }
         let is_applied = |item: &Item<'_>| {
@@ -281,64 +217,70 @@ impl Member {
                 && item.live.is_some()
                 && !item.is_shared
         };
-        for (item, answer) in self.compare_all(items, facts, is_applied).await? {
+        for (item, answer) in self.compare_all(items, is_applied).await? {
             match answer {
                 Ok(()) => item.listed_as = Some(DiffKind::Drift),
-                Err(error) if facts.apply.keeps_drift() => {
-                    self.comparison_failed(
-                        item,
-                        facts,
-                        ManifestReason::FailedToRunDriftDetection,
-                        &error,
-                    );
+                Err(error) if self.facts.apply.keeps_drift() => {
+                    self.comparison_failed(item, ManifestReason::FailedToRunDriftDetection, &error);
                 }
                 Err(error) => item.compare_later(&error),
             }
-            if facts.apply.keeps_drift() && item.differences().is_some() {
+            if self.facts.apply.keeps_drift() && item.differences().is_some() {
                 item.todo = Todo::KeepDrift(None);
             }
         }
         Ok(())
     }
+}
 
-    /// Remembers the comparisons of a pass, and watches its unmarked objects. Returns when to look again if that is
-    /// not enough.
-    pub(crate) async fn follow(&self, items: &[Item<'_>], facts: &Facts) -> Option<Duration> {
-        let comparisons = items.iter().filter_map(|item| {
-            item.comparison
-                .clone()
-                .map(|found| (item.id().clone(), found))
-        });
-        self.memory
-            .set_comparisons(facts.work_name(), comparisons.collect());
-        let unmarked = items.iter().filter(|item| item.is_unmarked);
-        let reads: Vec<_> = unmarked
-            .filter_map(|item| {
-                Some(Read {
-                    kind: item.kind.as_ref()?,
-                    id: item.id(),
-                    live: item.live.as_deref(),
-                })
-            })
-            .collect();
-        let is_unwatched = |item: &Item<'_>| {
-            let reports_drift =
-                !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
-            reports_drift
-                && item
-                    .kind
-                    .as_ref()
-                    .is_some_and(|kind| !self.watches.is_watched(kind))
+/// What an apply would make of an object.
+async fn dry_run(
+    subject: Subject<'_>,
+    (item, manifest): (&Item<'_>, &Manifest),
+    force: bool,
+) -> Result<Value, ApiError> {
+    let live = subject.live;
+    let mut object = sendable(manifest, &Marks::default())
+        .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
+    // The answer must be based on the state that it is compared with.
+    object
+        .metadata
+        .resource_version
+        .clone_from(&live.metadata.resource_version);
+    let answer = subject.writer.check_apply_dyn(subject.kind, &object, force);
+    let mut answer = answer.await.map(|answer| as_json(&answer));
+    if force {
+        let additions = Additions::of(manifest, &object, live, &item.ignored.managers);
+        answer = subject.overwritten(&additions, answer).await;
+    }
+    without_stamps(subject, manifest, &answer?).await
+}
+
+/// The answer to a dry run in [`comparable`] form, without what webhooks add to every write.
+async fn without_stamps(
+    subject: Subject<'_>,
+    manifest: &Manifest,
+    answer: &Value,
+) -> Result<Value, ApiError> {
+    let [answer, wanted, live] = [answer, &manifest.object, &as_json(subject.live)]
+        .map(|object| comparable(manifest, object));
+    let without = |touched: Option<&Value>| {
+        let versions = Versions {
+            manifest: &wanted,
+            live: &live,
+            touched,
         };
-        match self
-            .unmarked
-            .follow(facts.work_name(), facts.digest, &reads)
-            .await
-        {
-            Coverage::Complete => items.iter().any(is_unwatched).then_some(POLL),
-            Coverage::Unwatched => Some(POLL),
-            Coverage::Raced => Some(WAIT),
-        }
+        unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
+    };
+    // Most answers have nothing that could be a stamp.
+    if without(None) == answer {
+        return Ok(answer);
+    }
+    match subject.try_patch(json_patch::Patch::default()).await {
+        Ok(touched) => Ok(without(Some(&comparable(manifest, &as_json(&touched))))),
+        // A policy may reject the object as it is, and accept the manifest.
+        Err(ApiError::Rejected(_)) => Ok(answer),
+        Err(error) => Err(error),
     }
 }
 

@@ -1,53 +1,49 @@
-//! Finds out what each manifest needs. Most need nothing, which the caches alone show.
+//! Finds out what each manifest needs. The caches settle most of them; this reads and compares the other objects.
 
-use std::collections::{BTreeSet, HashSet};
-use std::sync::Arc;
+use std::collections::HashSet;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::labels;
-use windlass_api::placement::ComparisonOption::FullComparison;
-use windlass_api::placement::WhenToTakeOver;
-use windlass_api::work::Origin;
-use windlass_cluster::{ApiError, clock};
-use windlass_render::differences::DiffKind;
-use windlass_render::manifest::Problem;
-use windlass_status::defaults::EffectiveApply;
+use windlass_cluster::ApiError;
 
-use crate::member::Member;
-use crate::pass::item::{Basis, Facts, Item, Todo};
-use crate::rules::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
-use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
-use crate::rules::jobs::JobState;
-use crate::rules::marks::{
-    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_label, is_going, is_ours,
-    is_owned_by, prepared,
-};
-use crate::rules::ownership::{migration, takeover_fields_except};
-use crate::rules::schema::counts_generations;
-use crate::rules::subset::{first_difference, lists_differ, metadata_difference};
-use crate::rules::takeover;
+use crate::client::connection::Connection;
+use crate::client::works::Works;
+use crate::pass::autoscalers::leave_to_autoscalers;
+use crate::pass::dry_run::Comparer;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, Todo};
+use crate::pass::planner::Planner;
+use crate::pass::resolve::resolve;
 use crate::watch::unmarked::Cached;
+use crate::watch::watchers::Watchers;
 
-/// How often in a row a change by somebody else is reverted before it is reported as a problem.
-const PATIENT_FOR: u32 = 3;
+/// Reads the objects of one pass. It writes nothing.
+pub(crate) struct Inspector<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub watchers: &'a Watchers,
+    pub facts: &'a Facts,
+}
 
-impl Member {
+impl Inspector<'_> {
+    /// Finds the kind of each item on the cluster.
+    pub async fn resolve(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+        let (discovery, memory) = (&self.connection.discovery, &self.watchers.memory);
+        resolve(discovery, memory, items, self.facts).await
+    }
+
     /// Finds out what each item needs.
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub(crate) async fn inspect(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
+    pub async fn inspect(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+        let planner = self.planner();
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-            self.inspect_cached(item, facts);
+            planner.decide_cached(item);
         }
         // Namespaces come first: a missing namespace is empty, so its objects need no request.
-        self.inspect_live(items, facts, |item| item.manifest.id.kind == "Namespace")
+        self.inspect_live(items, |item| item.manifest.id.kind == "Namespace")
             .await?;
         let absent: HashSet<String> = items
             .iter()
@@ -65,529 +61,102 @@ impl Member {
                 .as_ref()
                 .is_some_and(|namespace| absent.contains(namespace))
             {
-                self.decide(item, Ok(None), facts);
+                planner.decide(item, Ok(None));
             }
         }
-        self.inspect_live(items, facts, |_| true).await?;
-        self.inspect_differences(items, facts).await
-    }
-
-    fn inspect_cached(&self, item: &mut Item<'_>, facts: &Facts) {
-        let Some(kind) = item.kind.as_ref() else {
-            return;
-        };
-        item.live = self.watches.get(kind, &item.manifest.id);
-        item.ignored.is_scaled = self.memory.is_scaled(item.id());
-        let now = clock::monotonic();
-        let held = self
-            .memory
-            .held(facts.work_name(), item.id(), facts.digest, now);
-        // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
-        // must change and it matters who owns its fields.
-        let is_handed_over = facts
-            .inventory
-            .get(item.id())
-            .is_some_and(|entry| entry.ordinal == HANDED_OVER);
-        let needs_managers = is_handed_over || shares_fields(item, facts) || item.needs_managers();
-        if let Some(live) = item.live.clone()
-            && is_owned_by(&live, &facts.work_uid)
-            && !is_going(&live)
-            && facts.inventory.get(item.id()).is_some()
-            && (held.is_none() && !needs_managers || self.is_clean(item, &live, facts))
-        {
-            self.check(item, &live, Existing::ours(Basis::default(), facts), facts);
-        } else if let Some((problem, left)) = held {
-            item.stop(problem.reason, problem.message, Some(left));
-        } else if !self.shares(item, facts) {
-            item.todo = Todo::Read;
-        }
-    }
-
-    /// Whether the item is a Namespace that another placement owns. Then nothing is applied.
-    fn shares(&self, item: &mut Item<'_>, facts: &Facts) -> bool {
-        let Some(live) = item.live.as_deref().filter(|_| item.is_namespace()) else {
-            return false;
-        };
-        let dead = takeover::dead_owners(live, |name, uid| self.is_work(name, uid));
-        item.is_shared = !is_going(live)
-            && !is_owned_by(live, &facts.work_uid)
-            && takeover::ownership(live, &dead) == Ownership::Rivals;
-        if item.is_shared {
-            item.todo = Todo::Nothing;
-            self.memory.note_sharer(&item.id().name, facts.work_name());
-        }
-        item.is_shared
-    }
-
-    /// Decides what an existing object needs, after a comparison if the apply strategy depends on one.
-    fn check(
-        &self,
-        item: &mut Item<'_>,
-        live: &Arc<DynamicObject>,
-        existing: Existing,
-        facts: &Facts,
-    ) {
-        item.live = Some(Arc::clone(live));
-        let is_ours = existing.is_ours();
-        let has_ended =
-            JobState::of(item.id(), live).is_some_and(|state| state != JobState::Unfinished);
-        if is_ours && has_ended && is_going(live) && has_hash_of(live, item.manifest) {
-            item.todo = Todo::Nothing;
-            return;
-        }
-        let if_changed = existing.action(live, || Content::Changed);
-        item.is_conditional = match if_changed {
-            Action::Restore => facts.apply.keeps_drift() && item.was_applied_to(live, facts),
-            action => action == Action::Refuse(Refusal::Differs),
-        };
-        // Only the server knows whether an apply would remove what others have added to a list.
-        let is_doubtful = || {
-            if_changed == Action::Restore
-                && has_hash_of(live, item.manifest)
-                && first_difference(&item.manifest_for(live), live).is_none()
-        };
-        let is_clean = is_ours && self.is_clean(item, live, facts);
-        if item.comparison.is_none() && !is_clean && (item.is_conditional || is_doubtful()) {
-            item.todo = Todo::Compare;
-        } else if is_ours && item.is_conditional && item.differences().is_some() {
-            item.todo = Todo::KeepDrift(existing.basis.note);
-            item.listed_as = Some(DiffKind::Drift);
-            item.is_unmarked = !has_label(live) || !is_owned_by(live, &facts.work_uid);
-        } else {
-            self.needs(item, live, existing, is_clean, facts);
-        }
-    }
-
-    /// Compares the objects that need it, and decides about them.
-    async fn inspect_differences(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
-        let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Compare);
-        for (item, answer) in self.compare_all(items, facts, is_due).await? {
-            let Some(live) = item.live.clone() else {
-                continue;
-            };
-            let existing = self.existing(item, &live, facts);
-            let reason = ManifestReason::FailedToRunDriftDetection;
-            match answer {
-                Ok(()) => self.check(item, &live, existing, facts),
-                // The object has everything in its manifest, so it still counts as applied.
-                Err(error) if !item.is_conditional => item.compare_later(&error),
-                Err(error) => self.comparison_failed(item, facts, reason, &error),
-            }
-        }
+        self.inspect_live(items, |_| true).await?;
+        self.inspect_differences(items).await?;
+        leave_to_autoscalers(self.connection.writer.client(), &planner, items).await;
         Ok(())
-    }
-
-    /// Decides what an existing object needs: nothing if it is up to date.
-    fn needs(
-        &self,
-        item: &mut Item<'_>,
-        live: &Arc<DynamicObject>,
-        existing: Existing,
-        is_clean: bool,
-        facts: &Facts,
-    ) {
-        let basis = &existing.basis;
-        let content = || {
-            if !existing.is_ours() {
-                item.differences()
-                    .map_or(Content::Equal, |_| Content::Changed)
-            } else if is_clean && basis.note.is_none() && basis.migration.is_none() {
-                Content::Equal
-            } else if has_hash_of(live, item.manifest) {
-                Content::Changed
-            } else {
-                Content::Outdated
-            }
-        };
-        match existing.action(live, content) {
-            Action::Keep => {
-                item.todo = Todo::Nothing;
-                if item.needs_managers()
-                    || item.comparison.is_some() && facts.apply.comparison == FullComparison
-                {
-                    // The next pass need not read the managed fields, or send the dry run, again.
-                    let (state, now) = (item.state_of(live), clock::monotonic());
-                    self.memory
-                        .applied(facts.work_name(), item.id(), state, false, now);
-                }
-            }
-            Action::Wait => item.wait(format!(
-                "it is being deleted on the cluster{}; it will be recreated",
-                finalizers(live)
-            )),
-            Action::Refuse(why) => self.refuse(item, live, why, &existing, facts),
-            action => {
-                let put_back = action == Action::Restore;
-                let basis = existing.basis;
-                self.apply_with_backoff(item, Basis { put_back, ..basis });
-            }
-        }
-    }
-
-    /// Decides again about an object that was to be applied, because more fields are left to the cluster.
-    pub(crate) fn inspect_again(&self, item: &mut Item<'_>, facts: &Facts) {
-        let todo = std::mem::replace(&mut item.todo, Todo::Nothing);
-        if let (Todo::Apply(basis), Some(live)) = (todo, item.live.clone()) {
-            let is_clean = self.is_clean(item, &live, facts);
-            self.needs(item, &live, Existing::ours(basis, facts), is_clean, facts);
-        }
-    }
-
-    /// Reverts changes that somebody repeats, but at longer and longer intervals.
-    fn apply_with_backoff(&self, item: &mut Item<'_>, basis: Basis) {
-        let rest = basis
-            .put_back
-            .then(|| self.memory.revert_backoff(item.id(), clock::monotonic()))
-            .flatten();
-        let Some((left, count)) = rest else {
-            item.todo = Todo::Apply(basis);
-            return;
-        };
-        item.todo = Todo::Nothing;
-        item.retry = Some(left);
-        if count >= PATIENT_FOR || item.live.is_none() {
-            let what = match item
-                .live
-                .as_deref()
-                .and_then(|live| first_difference(&item.manifest_for(live), live))
-            {
-                Some(path) => format!("somebody keeps changing {path}"),
-                None if item.live.is_some() => "somebody keeps changing it".to_owned(),
-                None => "somebody keeps deleting it".to_owned(),
-            };
-            let advice = match item.live {
-                Some(_) => "; to leave a field to the cluster, add it to ignoreDifferences",
-                None => "",
-            };
-            let message = format!(
-                "{what} on the cluster; the hub restores it at increasing intervals{advice}"
-            );
-            item.stop(ManifestReason::ManifestApplyFailed, message, Some(left));
-        }
-    }
-
-    /// Whether an object of this placement needs no request.
-    fn is_clean(&self, item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> bool {
-        let manifest = &*item.manifest_for(live);
-        if !has_hash_of(live, manifest) || !has_label(live) {
-            return false;
-        }
-        let is_equal = match &item.comparison {
-            Some(found) => found.fields.is_empty(),
-            None => {
-                first_difference(manifest, live).is_none()
-                    && !lists_differ(&manifest.object, &live.data)
-            }
-        };
-        if is_equal || self.memory.is_clean(&manifest.id, &item.state_of(live)) {
-            return true;
-        }
-        // The server may write a value in another form than the manifest. If the generation is still that of the last
-        // apply, the spec has not changed since then. Labels and annotations don't affect the generation.
-        facts.inventory.get(&manifest.id).is_some_and(|entry| {
-            let digest = entry
-                .digest
-                .as_deref()
-                .and_then(|record| record.rsplit('/').next());
-            counts_generations(&manifest.id.kind)
-                && live
-                    .metadata
-                    .generation
-                    .is_some_and(|generation| generation > 0)
-                && entry.generation == live.metadata.generation
-                && entry.uid == live.metadata.uid
-                && digest.is_some_and(|digest| item.digest().is(digest))
-                && metadata_difference(manifest, live).is_none()
-        })
     }
 
     async fn inspect_live(
         &self,
         items: &mut [Item<'_>],
-        facts: &Facts,
         which: impl Fn(&Item<'_>) -> bool,
     ) -> Result<(), ApiError> {
         let chosen: Vec<&mut Item<'_>> = items
             .iter_mut()
             .filter(|item| matches!(item.todo, Todo::Read) && which(item))
             .collect();
-        let requests = chosen.iter().map(|item| self.read(item, facts).boxed());
-        let answers = self.all(requests.collect()).await;
+        let requests = chosen.iter().map(|item| self.read(item).boxed());
+        let answers = self.connection.all(requests.collect()).await;
         for (item, found) in chosen.into_iter().zip(answers) {
             if let Err(error @ ApiError::Unauthorized(_)) = found {
                 return Err(error);
             }
-            self.decide(item, found, facts);
+            self.planner().decide(item, found);
         }
         Ok(())
     }
 
     /// The complete object of an item, with its managed fields.
-    pub(crate) async fn read(
-        &self,
-        item: &Item<'_>,
-        facts: &Facts,
-    ) -> Result<Option<DynamicObject>, ApiError> {
+    pub async fn read(&self, item: &Item<'_>) -> Result<Option<DynamicObject>, ApiError> {
         let Some(kind) = &item.kind else {
             return Ok(None);
         };
         let id = item.id();
-        match self.unmarked.get(facts.work_name(), facts.digest, kind, id) {
+        match self
+            .watchers
+            .unmarked
+            .get(self.facts.work_name(), self.facts.digest, kind, id)
+        {
             Cached::Absent => Ok(None),
             Cached::Object(live) => Ok(Some(*live)),
-            Cached::Unknown => {
-                self.writer
-                    .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
-                    .await
+            Cached::Unknown => self.connection.writer.get_dyn(&kind.resource, id).await,
+        }
+    }
+
+    /// Compares the objects that need it, and decides about them.
+    async fn inspect_differences(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+        let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Compare);
+        let comparer = self.comparer();
+        for (item, answer) in comparer.compare_all(items, is_due).await? {
+            let Some(live) = item.live.clone() else {
+                continue;
+            };
+
+            let reason = ManifestReason::FailedToRunDriftDetection;
+            match answer {
+                Ok(()) => self.planner().decide_existing(item, &live),
+                // The object has everything in its manifest, so it still counts as applied.
+                Err(error) if !item.is_conditional => item.compare_later(&error),
+                Err(error) => comparer.comparison_failed(item, reason, &error),
             }
         }
+        Ok(())
     }
 
-    /// What an object needs after it was read.
-    fn decide(
-        &self,
-        item: &mut Item<'_>,
-        found: Result<Option<DynamicObject>, ApiError>,
-        facts: &Facts,
-    ) {
-        let live = match found {
-            Err(error) => {
-                let message = error.message().to_owned();
-                let reason = ManifestReason::FailedToFindObjInMemberCluster;
-                self.failed(item, facts, reason, &error, message);
-                return;
-            }
-            Ok(None) => return self.decide_absent(item, facts),
-            Ok(Some(live)) => Arc::new(live),
-        };
-        item.live = Some(Arc::clone(&live));
-        if !self.shares(item, facts) {
-            let existing = self.existing(item, &live, facts);
-            self.check(item, &live, existing, facts);
+    pub fn planner(&self) -> Planner<'_> {
+        Planner {
+            works: self.works,
+            watches: &self.watchers.placed,
+            memory: &self.watchers.memory,
+            facts: self.facts,
         }
     }
 
-    /// Who owns an object, and what an apply of it starts from.
-    fn existing(&self, item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Existing {
-        let entry = facts.inventory.get(item.id());
-        let is_work = |name: &str, uid: &str| self.is_work(name, uid);
-        let noted = entry.and_then(|entry| entry.uid.as_deref());
-        if !is_ours(live, &facts.work_uid, noted, is_work) {
-            return self.foreign(item, live, facts);
+    pub fn comparer(&self) -> Comparer<'_> {
+        Comparer {
+            connection: self.connection,
+            memory: &self.watchers.memory,
+            facts: self.facts,
         }
-        let takes_fields = shares_fields(item, facts);
-        let basis = own(item, live, &BTreeSet::new(), facts, takes_fields);
-        if is_owned_by(live, &facts.work_uid) {
-            let note = entry.is_none().then_some(Origin::Created);
-            return Existing::ours(Basis { note, ..basis }, facts);
-        }
-        // Somebody removed its owner reference, but it is the object that was applied.
-        let basis = Basis {
-            disowned: true,
-            ..basis
-        };
-        Existing {
-            ownership: Ownership::Unmarked,
-            ..Existing::ours(basis, facts)
-        }
-    }
-
-    fn foreign(&self, item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Existing {
-        let dead = takeover::dead_owners(live, |name, uid| self.is_work(name, uid));
-        let mut apply = facts.apply;
-        let mut origin = Origin::Adopted;
-        // The placement created the object, and left it here: the cluster left the fleet, or the object had to stay.
-        let creator = annotation(live, labels::CREATED_BY);
-        let placement = facts
-            .revision
-            .as_ref()
-            .map(|revision| &*revision.placement_uid);
-        if creator.is_some() && creator == placement {
-            (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, Origin::Created);
-        }
-        Existing {
-            ownership: takeover::ownership(live, &dead),
-            apply,
-            basis: Basis {
-                note: Some(origin),
-                ..own(item, live, &dead, facts, facts.takes_fields())
-            },
-            dead,
-        }
-    }
-
-    /// How a missing Job has ended, if it must not run again.
-    pub(crate) fn deleted_job(&self, item: &Item<'_>, facts: &Facts) -> Option<JobState> {
-        let entry = facts.inventory.get(item.id())?;
-        let recorded = JobState::recorded(entry, item.manifest)?;
-        let seen = self.memory.deleted_job(item.id(), entry.uid.as_deref()?);
-        Some(seen.unwrap_or(recorded)).filter(|state| *state != JobState::Unfinished)
-    }
-
-    fn decide_absent(&self, item: &mut Item<'_>, facts: &Facts) {
-        item.live = None;
-        item.deleted_job = self.deleted_job(item, facts);
-        if item.deleted_job.is_some() {
-            item.todo = Todo::Nothing;
-            return;
-        }
-        let entry = facts.inventory.get(item.id());
-        // The object existed before with its applied content, so somebody has deleted it.
-        let was_there =
-            entry.is_some_and(|entry| entry.uid.is_some() && item.is_recorded_in(entry));
-        let found = if was_there {
-            Found::Deleted
-        } else {
-            Found::Nothing
-        };
-        let policy = DesiredState::Present(takeover::policy(facts.apply));
-        let put_back = decide(found, policy, || Content::Equal) == Action::Restore;
-        let note = origin_of_absent(entry);
-        self.apply_with_backoff(
-            item,
-            Basis {
-                absent: true,
-                note,
-                put_back,
-                ..Basis::default()
-            },
-        );
-    }
-
-    /// Reports an object that must not be taken over.
-    fn refuse(
-        &self,
-        item: &mut Item<'_>,
-        live: &DynamicObject,
-        why: Refusal,
-        existing: &Existing,
-        facts: &Facts,
-    ) {
-        let paths = item
-            .differences()
-            .map(|fields| fields.summary())
-            .unwrap_or_default();
-        let problem = takeover::problem(
-            why,
-            (item.id(), &paths),
-            live,
-            &existing.dead,
-            existing.apply,
-        );
-        if existing.ownership != Ownership::Rivals {
-            item.listed_as = Some(DiffKind::Diff);
-            item.is_unmarked = true;
-            return item.stop(problem.reason, problem.message, None);
-        }
-        // The other AppliedWork may be deleted without a change of the object.
-        let now = clock::monotonic();
-        let wait = self.memory.failed(
-            facts.work_name(),
-            item.id(),
-            facts.digest,
-            &problem,
-            None,
-            now,
-        );
-        item.stop(problem.reason, problem.message, Some(wait));
-    }
-
-    /// Records that a request for an item failed.
-    pub(crate) fn failed(
-        &self,
-        item: &mut Item<'_>,
-        facts: &Facts,
-        reason: ManifestReason,
-        error: &ApiError,
-        message: String,
-    ) {
-        let problem = Problem { reason, message };
-        let wait = self.memory.failed(
-            facts.work_name(),
-            item.id(),
-            facts.digest,
-            &problem,
-            error.retry_after(),
-            clock::monotonic(),
-        );
-        item.stop(problem.reason, problem.message, Some(wait));
-        item.outage = error.is_outage();
     }
 }
 
-/// What is known of an object that exists.
-struct Existing {
-    ownership: Ownership,
-    /// How the placement wants it applied.
-    apply: EffectiveApply,
-    /// What an apply of it starts from.
-    basis: Basis,
-    /// Its owners that don't exist any more.
-    dead: BTreeSet<String>,
-}
-
-impl Existing {
-    /// One that the AppliedWork owns.
-    fn ours(basis: Basis, facts: &Facts) -> Self {
-        Self {
-            ownership: Ownership::Ours,
-            apply: facts.apply,
-            basis,
-            dead: BTreeSet::new(),
-        }
+/// A failed request may be due to that object (its webhook is down) or to the whole cluster.
+pub(crate) async fn rule_out_outage(
+    connection: &Connection,
+    items: &mut [Item<'_>],
+) -> Result<(), ApiError> {
+    let mut any = false;
+    for item in items {
+        any |= std::mem::take(&mut item.outage);
     }
-
-    fn action(&self, live: &DynamicObject, content: impl FnOnce() -> Content) -> Action {
-        let found = Found::Object {
-            ownership: self.ownership,
-            is_going: is_going(live),
-        };
-        decide(
-            found,
-            DesiredState::Present(takeover::policy(self.apply)),
-            content,
-        )
-    }
-
-    fn is_ours(&self) -> bool {
-        matches!(self.ownership, Ownership::Ours | Ownership::Unmarked)
-    }
-}
-
-/// Whether other field managers may still own fields of an object that was taken over.
-fn shares_fields(item: &Item<'_>, facts: &Facts) -> bool {
-    facts.takes_fields()
-        && facts.inventory.get(item.id()).is_some_and(|entry| {
-            entry.origin == Some(Origin::Adopted) && entry.manages_fields != Some(true)
-        })
-}
-
-/// The starting point of an apply that makes the AppliedWork the owner of an object. `takes_fields`: the hub also
-/// takes over the manifest's fields, regardless of their owner.
-fn own(
-    item: &Item<'_>,
-    live: &DynamicObject,
-    dead_owners: &BTreeSet<String>,
-    facts: &Facts,
-    takes_fields: bool,
-) -> Basis {
-    let sent = prepared(&item.manifest_for(live), &facts.work).filter(|_| takes_fields);
-    Basis {
-        migration: match &sent {
-            Some(sent) => takeover_fields_except(
-                live,
-                FIELD_MANAGER,
-                dead_owners,
-                &as_json(sent),
-                &item.ignored.managers,
-            ),
-            None => migration(live, FIELD_MANAGER, dead_owners),
-        },
-        takes_fields,
-        ..Basis::default()
+    if any {
+        connection.answers().await
+    } else {
+        Ok(())
     }
 }

@@ -5,108 +5,35 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
-use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
+use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::assess;
-use windlass_render::deletion::Cause;
+use windlass_render::deletion::{Case, Cause, Verdict, decide, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
 use windlass_render::report::ManifestOutcome;
-use windlass_render::revision::{Record, Revision, text_of};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
+use crate::pass::facts::Facts;
 use crate::pass::outcome::{Desired, Outcome};
-use crate::removal::demand::{Alone, Demand};
 use crate::rules::field_path::Extent;
 use crate::rules::filled;
 use crate::rules::ignored::{self, Ignored};
-use crate::rules::inventory::{Inventory, digest_of};
+use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
-use crate::rules::marks::{annotation, has_hash_of, state_of};
-use crate::watch::memory::Comparison;
+use crate::rules::marks::{annotation, as_json, has_hash_of, state_of};
+use crate::watch::memory::{Comparison, Memory};
 
 /// How long to wait for another object before the next look, if no change is reported.
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
-
-/// Facts that all manifests of a pass share.
-pub(crate) struct Facts {
-    pub work: AppliedWork,
-    pub work_uid: String,
-    pub inventory: Inventory,
-    pub apply: EffectiveApply,
-    pub digest: Digest,
-    /// The version to deliver, if the caller tracks versions.
-    pub revision: Option<Revision>,
-    /// The existing objects were not placed by this placement.
-    pub is_taken: bool,
-    /// What all placements want on the cluster.
-    pub demand: Arc<dyn Demand>,
-}
-
-impl Facts {
-    pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
-        let status = work.status.as_ref();
-        let entries = status.and_then(|status| status.applied_resources.as_deref());
-        Self {
-            work_uid: work.uid().unwrap_or_default(),
-            inventory: Inventory::of(entries),
-            work,
-            apply: EffectiveApply::of(Some(&desired.strategy)),
-            digest: desired.digest,
-            revision,
-            is_taken: false,
-            demand: Alone::demand(
-                &desired.parent.placement,
-                Cause::Removed,
-                desired.is_protected,
-            ),
-        }
-    }
-
-    /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
-    /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
-    /// would not detect that the cluster has a later version.
-    pub fn record(&self) -> String {
-        let text = text_of(&self.work).unwrap_or_default();
-        let digest = self.digest.to_string();
-        let known = Record::parse(text);
-        let is_recorded = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
-        match &self.revision {
-            None => digest,
-            Some(_) if !self.is_taken && is_recorded => text.to_owned(),
-            Some(revision) => Record::new(Some(self.digest), revision).to_string(),
-        }
-    }
-
-    /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
-    /// earlier version.
-    pub fn begun(&self) -> Option<String> {
-        let Some(revision) = &self.revision else {
-            return text_of(&self.work).map(str::to_owned);
-        };
-        let mut record = Record::new(None, revision);
-        record.is_taking = self.is_taken;
-        Some(record.to_string())
-    }
-
-    /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
-    /// manifest, like a forced apply.
-    pub fn takes_fields(&self) -> bool {
-        self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
-    }
-
-    /// Name of the AppliedWork. Failures are stored under it.
-    pub fn work_name(&self) -> &str {
-        self.work.metadata.name.as_deref().unwrap_or_default()
-    }
-}
+/// Interval between comparisons of objects that can't be watched.
+pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// What an item needs.
 pub(crate) enum Todo {
@@ -250,6 +177,68 @@ impl Item<'_> {
     /// Skips the item until another change has happened.
     pub fn wait(&mut self, message: String) {
         self.stop(ManifestReason::PreparingToProcess, message, Some(WAIT));
+    }
+
+    /// Records that a request for it failed, and delays the retry.
+    pub fn fail(
+        &mut self,
+        memory: &Memory,
+        facts: &Facts,
+        reason: ManifestReason,
+        error: &ApiError,
+        message: String,
+    ) {
+        let problem = Problem { reason, message };
+        let wait = memory.failed(
+            facts.work_name(),
+            self.id(),
+            facts.digest,
+            &problem,
+            error.retry_after(),
+            clock::monotonic(),
+        );
+        self.stop(problem.reason, problem.message, Some(wait));
+        self.outage = error.is_outage();
+    }
+
+    /// As [`Self::fail`], for a write. Returns the error if the cluster no longer accepts the credentials.
+    pub fn fail_write(
+        &mut self,
+        memory: &Memory,
+        facts: &Facts,
+        error: ApiError,
+        message: String,
+    ) -> Result<(), ApiError> {
+        if matches!(error, ApiError::Unauthorized(_)) {
+            return Err(error);
+        }
+        let reason = ManifestReason::ManifestApplyFailed;
+        self.fail(memory, facts, reason, &error, message);
+        Ok(())
+    }
+
+    /// For a failed comparison that does not decide whether the object counts as applied.
+    pub fn compare_later(&mut self, error: &ApiError) {
+        (self.todo, self.retry, self.outage) =
+            (Todo::Nothing, Some(COMPARE_INTERVAL), error.is_outage());
+    }
+
+    /// Decides whether the live object may be deleted to create it again.
+    pub fn replacement_verdict(
+        &self,
+        live: &DynamicObject,
+        facts: &Facts,
+        cause: Option<Cause>,
+        has_dependents: bool,
+    ) -> Verdict {
+        let (object, demand) = (as_json(live), &facts.demand);
+        let entry = facts.inventory.get(self.id());
+        let mut case = Case::new((self.id(), &object), demand.placement(), cause, &[]);
+        case.is_adopted = entry.and_then(|entry| entry.origin) != Some(Origin::Created);
+        case.is_kept |= is_kept(&self.manifest.object);
+        case.protection = demand.protection();
+        case.has_dependents = has_dependents;
+        decide(&case)
     }
 
     /// The manifest with the cluster's values in the fields that are left to it.

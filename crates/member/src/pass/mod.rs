@@ -1,17 +1,21 @@
 //! One pass over a placement.
 
-pub(crate) mod apply;
-pub(crate) mod autoscalers;
+mod apply;
+mod autoscalers;
 pub mod deliver;
-pub(crate) mod dry_run;
-pub(crate) mod inspect;
-pub(crate) mod item;
+mod dry_run;
+mod facts;
+mod follow;
+mod inspect;
+mod item;
 pub mod outcome;
-pub(crate) mod overwrite;
+mod overwrite;
+mod planner;
 pub mod preview;
-pub(crate) mod prune;
-pub(crate) mod replace_jobs;
+mod prune;
+mod record;
+mod replace_jobs;
 pub mod report;
-pub(crate) mod report_only;
-pub(crate) mod resolve;
-pub(crate) mod share;
+mod report_only;
+mod resolve;
+mod share;

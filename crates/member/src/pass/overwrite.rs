@@ -9,16 +9,18 @@ use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
-use crate::member::Member;
+use crate::client::connection::Connection;
+use crate::client::writer::MemberWriter;
 use crate::pass::item::Item;
 use crate::rules::additions::{Additions, Path};
-use crate::rules::marks::as_json;
+use crate::rules::marks::{as_json, test_unchanged};
 use crate::rules::schema::Schema;
 use crate::rules::subset::lists_differ;
 
 /// A live object as the target of dry runs.
 #[derive(Clone, Copy)]
 pub(crate) struct Subject<'a> {
+    pub writer: &'a MemberWriter,
     pub kind: &'a ApiResource,
     pub id: &'a ManifestId,
     pub live: &'a DynamicObject,
@@ -32,95 +34,96 @@ struct Room {
     result: DynamicObject,
 }
 
-impl Member {
-    /// Applies an object. Without `force`, nothing of other managers is removed.
-    pub(crate) async fn overwrite(
-        &self,
-        item: &Item<'_>,
-        what: &Application<'_>,
-    ) -> Result<DynamicObject, Refusal> {
-        let Some(live) = what.live.filter(|_| what.force) else {
-            return self.applier.apply(what).await;
-        };
-        let additions = |live: &DynamicObject| {
-            Additions::of(item.manifest, what.object, live, &item.ignored.managers)
-        };
-        // The cache has no managed fields, which are also the only source of the keys of a custom resource's lists.
-        let needs_managers = live.metadata.managed_fields.is_none()
-            && (additions(live).exist
-                || !Schema::of(what.id).is_builtin()
-                    && lists_differ(&what.object.data, &live.data));
-        let read = match needs_managers {
-            true => Some(self.read_again(what).await?),
-            false => None,
-        };
-        let live = read.as_ref().unwrap_or(live);
-        let rejection = match self.apply_without(what, live, &additions(live), &[]).await {
-            Err(Refusal::Answer(error)) if may_be_a_clash(&error) => error,
-            answer => return answer,
-        };
-        let live = &self.read_again(what).await?;
-        let (kind, id, found) = (what.kind, what.id, additions(live));
-        match self.make_room(Subject { kind, id, live }, &found).await {
-            Ok(Some(Room { removed, .. })) if !removed.is_empty() => {
-                // The first attempt has done the migration.
-                let what = Application {
-                    migration: None,
-                    ..*what
-                };
-                self.apply_without(&what, live, &found, &removed).await
-            }
-            Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
-            _ => Err(Refusal::Answer(rejection)),
+/// Applies an object. Without `force`, nothing of other managers is removed.
+pub(crate) async fn overwrite(
+    connection: &Connection,
+    item: &Item<'_>,
+    what: &Application<'_>,
+) -> Result<DynamicObject, Refusal> {
+    let Some(live) = what.live.filter(|_| what.force) else {
+        return connection.applier.apply(what).await;
+    };
+    let additions = |live: &DynamicObject| {
+        Additions::of(item.manifest, what.object, live, &item.ignored.managers)
+    };
+    // The cache has no managed fields, which are also the only source of the keys of a custom resource's lists.
+    let needs_managers = live.metadata.managed_fields.is_none()
+        && (additions(live).exist
+            || !Schema::of(what.id).is_builtin() && lists_differ(&what.object.data, &live.data));
+    let read = match needs_managers {
+        true => Some(read_again(connection, what).await?),
+        false => None,
+    };
+    let live = read.as_ref().unwrap_or(live);
+    let rejection = match apply_without(connection, what, live, &additions(live), &[]).await {
+        Err(Refusal::Answer(error)) if may_be_a_clash(&error) => error,
+        answer => return answer,
+    };
+    let live = &read_again(connection, what).await?;
+    let (writer, kind, id, found) = (&connection.writer, what.kind, what.id, additions(live));
+    let subject = Subject {
+        writer,
+        kind,
+        id,
+        live,
+    };
+    match subject.make_room(&found).await {
+        Ok(Some(Room { removed, .. })) if !removed.is_empty() => {
+            // The first attempt has done the migration.
+            let what = Application {
+                migration: None,
+                ..*what
+            };
+            apply_without(connection, &what, live, &found, &removed).await
         }
+        Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
+        _ => Err(Refusal::Answer(rejection)),
     }
+}
 
-    /// The object with its managed fields. For a conditional apply, it must not have changed.
-    async fn read_again(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
-        let (id, expected) = (what.id, &what.object.metadata.resource_version);
-        let live = self
-            .writer
-            .get_dyn(what.kind, id.namespace.as_deref(), &id.name);
-        let live = live.await?;
-        live.filter(|live| expected.is_none() || live.metadata.resource_version == *expected)
-            .ok_or(Refusal::Raced)
-    }
+/// The object with its managed fields. For a conditional apply, it must not have changed.
+async fn read_again(
+    connection: &Connection,
+    what: &Application<'_>,
+) -> Result<DynamicObject, Refusal> {
+    let (id, expected) = (what.id, &what.object.metadata.resource_version);
+    let live = connection.writer.get_dyn(what.kind, id).await?;
+    live.filter(|live| expected.is_none() || live.metadata.resource_version == *expected)
+        .ok_or(Refusal::Raced)
+}
 
-    /// Applies an object, and removes its obsolete additions and `more`.
-    async fn apply_without(
-        &self,
-        what: &Application<'_>,
-        live: &DynamicObject,
-        additions: &Additions<'_>,
-        more: &[Path],
-    ) -> Result<DynamicObject, Refusal> {
-        let mut steps = what
-            .migration
-            .cloned()
-            .unwrap_or_else(|| if_unchanged(live));
-        let mut migrated = json!({"metadata": live.metadata});
-        json_patch::patch(&mut migrated, &steps).map_err(|_| Refusal::Raced)?;
-        let entries = migrated["metadata"]["managedFields"].as_array();
-        let entries = entries.map_or(&[][..], Vec::as_slice);
-        let Some(entries) = additions.seized(entries, more, &what.kind.api_version) else {
-            return self.applier.apply(what).await;
-        };
-        let step = json!({"op": "add", "path": "/metadata/managedFields", "value": entries});
-        steps.0.extend(serde_json::from_value(step).ok());
-        let what = Application {
-            migration: Some(&steps),
-            ..*what
-        };
-        self.applier.apply(&what).await
-    }
+/// Applies an object, and removes its obsolete additions and `more`.
+async fn apply_without(
+    connection: &Connection,
+    what: &Application<'_>,
+    live: &DynamicObject,
+    additions: &Additions<'_>,
+    more: &[Path],
+) -> Result<DynamicObject, Refusal> {
+    let mut steps = what
+        .migration
+        .cloned()
+        .unwrap_or_else(|| if_unchanged(live));
+    let mut migrated = json!({"metadata": live.metadata});
+    json_patch::patch(&mut migrated, &steps).map_err(|_| Refusal::Raced)?;
+    let entries = migrated["metadata"]["managedFields"].as_array();
+    let entries = entries.map_or(&[][..], Vec::as_slice);
+    let Some(entries) = additions.seized(entries, more, &what.kind.api_version) else {
+        return connection.applier.apply(what).await;
+    };
+    let step = json!({"op": "add", "path": "/metadata/managedFields", "value": entries});
+    steps.0.extend(serde_json::from_value(step).ok());
+    let what = Application {
+        migration: Some(&steps),
+        ..*what
+    };
+    connection.applier.apply(&what).await
+}
 
+impl Subject<'_> {
     /// Finds the additions because of which the cluster rejects a manifest; none if they are not the cause.
-    async fn make_room(
-        &self,
-        subject: Subject<'_>,
-        additions: &Additions<'_>,
-    ) -> Result<Option<Room>, ApiError> {
-        let attempt = |removed| self.try_without(subject, additions, removed);
+    async fn make_room(self, additions: &Additions<'_>) -> Result<Option<Room>, ApiError> {
+        let attempt = |removed| self.try_without(additions, removed);
         // Fields right below `spec` are often immutable, so the first attempt keeps them.
         let all = &additions.removable;
         let deep: Vec<Path> = all.iter().filter(|path| path.len() > 2).cloned().collect();
@@ -154,12 +157,11 @@ impl Member {
     }
 
     async fn try_without(
-        &self,
-        subject: Subject<'_>,
+        self,
         additions: &Additions<'_>,
         removed: Vec<Path>,
     ) -> Result<Option<Room>, ApiError> {
-        match self.try_patch(subject, additions.trial(&removed)).await {
+        match self.try_patch(additions.trial(&removed)).await {
             Ok(result) => Ok(Some(Room { removed, result })),
             Err(ApiError::Rejected(_)) => Ok(None),
             Err(error) => Err(error),
@@ -167,22 +169,17 @@ impl Member {
     }
 
     /// The object as it would be after a patch. Fails with a conflict if it has changed since it was read.
-    pub(crate) async fn try_patch(
-        &self,
-        Subject { kind, id, live }: Subject<'_>,
-        patch: json_patch::Patch,
-    ) -> Result<DynamicObject, ApiError> {
-        let mut steps = if_unchanged(live);
+    pub async fn try_patch(self, patch: json_patch::Patch) -> Result<DynamicObject, ApiError> {
+        let mut steps = if_unchanged(self.live);
         steps.0.extend(patch.0);
         self.writer
-            .check_json_patch_dyn(kind, id.namespace.as_deref(), &id.name, &steps)
+            .check_json_patch_dyn(self.kind, self.id, &steps)
             .await
     }
 
-    /// What [`Self::overwrite`] would make of an object, given the cluster's answer to a dry run of the plain apply.
-    pub(crate) async fn overwritten(
-        &self,
-        subject: Subject<'_>,
+    /// What [`overwrite`] would make of an object, given the cluster's answer to a dry run of the plain apply.
+    pub async fn overwritten(
+        self,
         additions: &Additions<'_>,
         answer: Result<Value, ApiError>,
     ) -> Result<Value, ApiError> {
@@ -192,7 +189,7 @@ impl Member {
                 Ok(result)
             }
             Err(rejection) if additions.exist && may_be_a_clash(&rejection) => {
-                let room = self.make_room(subject, additions).await?;
+                let room = self.make_room(additions).await?;
                 let room =
                     room.filter(|room| !room.removed.is_empty() || !additions.obsolete.is_empty());
                 room.map(|room| as_json(&room.result)).ok_or(rejection)
@@ -211,7 +208,5 @@ fn may_be_a_clash(error: &ApiError) -> bool {
 
 /// A patch that changes nothing, and fails if the object has changed.
 fn if_unchanged(live: &DynamicObject) -> json_patch::Patch {
-    let version = &live.metadata.resource_version;
-    let test = json!([{"op": "test", "path": "/metadata/resourceVersion", "value": version}]);
-    serde_json::from_value(test).unwrap_or_default()
+    serde_json::from_value(json!([test_unchanged(live)])).unwrap_or_default()
 }

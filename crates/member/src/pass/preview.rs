@@ -12,14 +12,19 @@ use windlass_render::deletion::{Case, Cause, Contents, Verdict, decide};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
-use crate::member::{Member, gvk_of};
+use crate::client::connection::{Connection, gvk_of};
+use crate::client::works::Works;
 use crate::pass::apply::explain;
-use crate::pass::dry_run::Against;
-use crate::pass::item::{Facts, Item, Todo, items};
+use crate::pass::dry_run::{Against, Comparer};
+use crate::pass::facts::Facts;
+use crate::pass::inspect::{Inspector, rule_out_outage};
+use crate::pass::item::{Item, Todo, items};
 use crate::pass::outcome::Desired;
+use crate::pass::report_only::read_all;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only, is_owned_by};
+use crate::watch::watchers::Watchers;
 
 /// What a preview answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,187 +52,167 @@ pub struct ObjectPreview {
     pub warning: Option<String>,
 }
 
-impl Member {
-    /// Answers a question about the placement with that UID. Objects that need nothing may have neither version.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub async fn preview(
-        &self,
-        desired: &Desired,
-        placement_uid: &str,
-        question: Question,
-    ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let facts = self.preview_facts(desired, placement_uid).await?;
-        let mut objects = self.preview_items(desired, &facts, question).await?;
+/// Answers one question about one placement.
+pub(crate) struct Previewer<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub watchers: &'a Watchers,
+    pub desired: &'a Desired,
+    pub placement_uid: &'a str,
+    pub question: Question,
+}
+
+impl Previewer<'_> {
+    pub async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
+        let facts = self.preview_facts().await?;
+        let mut objects = self.preview_items(&facts).await?;
         let record = Record::of(&facts.work);
         if record
             .revision
-            .is_some_and(|known| known.placement_uid != placement_uid)
+            .is_some_and(|known| known.placement_uid != self.placement_uid)
         {
-            objects.extend((question == Question::Delivery).then(|| of_another_placement(desired)));
+            let is_delivery = self.question == Question::Delivery;
+            objects.extend(is_delivery.then(|| of_another_placement(self.desired)));
         } else if !record.is_taking {
             let listed: Vec<ManifestId> = objects.iter().map(|object| object.id.clone()).collect();
             for entry in facts.inventory.surplus(listed.iter()) {
-                objects.extend(self.preview_surplus(&entry, desired, &facts).await?);
+                objects.extend(self.preview_surplus(&entry, &facts).await?);
             }
         }
         Ok(objects)
     }
 
-    /// Like [`Self::preview`], but only for the given manifests. It does not read the placement's other objects.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub async fn preview_listed(
-        &self,
-        desired: &Desired,
-        placement_uid: &str,
-        question: Question,
-    ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let facts = self.preview_facts(desired, placement_uid).await?;
-        self.preview_items(desired, &facts, question).await
+    pub async fn listed_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
+        let facts = self.preview_facts().await?;
+        self.preview_items(&facts).await
     }
 
-    async fn preview_facts(
-        &self,
-        desired: &Desired,
-        placement_uid: &str,
-    ) -> Result<Facts, ApiError> {
+    async fn preview_facts(&self) -> Result<Facts, ApiError> {
         let revision = Revision {
-            placement_uid: placement_uid.to_owned(),
+            placement_uid: self.placement_uid.to_owned(),
             ..Revision::default()
         };
-        Ok(Facts::new(
-            desired,
-            Some(revision),
-            self.work_or_empty(desired).await?,
-        ))
+        let work = self.works.find_or_empty(&self.desired.work_name).await?;
+        Ok(Facts::new(self.desired, Some(revision), work))
     }
 
-    async fn preview_items(
-        &self,
-        desired: &Desired,
-        facts: &Facts,
-        question: Question,
-    ) -> Result<Vec<ObjectPreview>, ApiError> {
-        let mut items = items(desired);
-        match question {
-            Question::Differences => self.read_all(&mut items, facts).await?,
+    async fn preview_items(&self, facts: &Facts) -> Result<Vec<ObjectPreview>, ApiError> {
+        let inspector = Inspector {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+            facts,
+        };
+        let mut items = items(self.desired);
+        match self.question {
+            Question::Differences => read_all(&inspector, &mut items).await?,
             Question::Delivery => {
-                self.resolve(&mut items, facts).await?;
-                self.inspect(&mut items, facts).await?;
-                self.leave_to_autoscalers(&mut items, facts).await;
+                inspector.resolve(&mut items).await?;
+                inspector.inspect(&mut items).await?;
             }
         }
-        self.rule_out_outage(&mut items).await?;
+        rule_out_outage(self.connection, &mut items).await?;
+        let comparer = inspector.comparer();
         let requests = items
             .iter()
-            .map(|item| self.preview_item(item, facts, question).boxed());
-        Ok(self.all(requests.collect()).await)
-    }
-
-    async fn preview_item(
-        &self,
-        item: &Item<'_>,
-        facts: &Facts,
-        question: Question,
-    ) -> ObjectPreview {
-        let problem = item.outcome().problem;
-        let waits = problem
-            .as_ref()
-            .is_some_and(|problem| problem.reason == ManifestReason::PreparingToProcess);
-        let mut object = ObjectPreview {
-            id: item.id().clone(),
-            // An object that waits for its kind is created after the CustomResourceDefinition.
-            problem: problem
-                .filter(|_| !waits || item.kind.is_some())
-                .map(|problem| problem.message),
-            ..ObjectPreview::default()
-        };
-        if object.problem.is_some() || item.deleted_job.is_some() {
-            return object;
-        }
-        let Some(live) = &item.live else {
-            object.hub = Some(comparable(item.manifest, &item.manifest.object));
-            return object;
-        };
-        let against = match (question, &item.todo) {
-            (Question::Differences, _) => facts.apply.comparison.into(),
-            (Question::Delivery, Todo::Apply(basis)) => {
-                object.is_takeover = basis.note == Some(Origin::Adopted);
-                Against::DryRun {
-                    force: facts.takes_fields() || is_managed_by_us_only(live),
-                }
-            }
-            (Question::Delivery, _) => return object,
-        };
-        let error = match self.sides(item, live, against).await {
-            Ok(sides) => {
-                (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
-                object.warning = match &sides.rejection {
-                    Some(error) => Some(format!(
-                        "the result is an estimate, because the cluster rejects the dry run: {}",
-                        explain(item.id(), error)
-                    )),
-                    None if question == Question::Delivery => {
-                        self.later_drift(item, live, facts).await
-                    }
-                    None => None,
-                };
-                sides.rejection.filter(|_| question == Question::Delivery)
-            }
-            Err(error) => Some(error),
-        };
-        object.problem = error.map(|error| explain(item.id(), &error));
-        object
-    }
-
-    /// Warns of fields that an apply leaves, and that would then keep the object from counting as applied.
-    async fn later_drift(
-        &self,
-        item: &Item<'_>,
-        live: &DynamicObject,
-        facts: &Facts,
-    ) -> Option<String> {
-        if !facts.apply.keeps_drift() || facts.apply.comparison != ComparisonOption::FullComparison
-        {
-            return None;
-        }
-        let sides = self.sides(item, live, Against::Manifest).await.ok()?;
-        let mut fields = between(item.id(), &sides.hub, &sides.member);
-        fields.listed.retain(|field| field.value_in_hub.is_none());
-        (!fields.is_empty())
-            .then(|| format!("FullComparison then reports drift at {}", fields.summary()))
+            .map(|item| preview_item(&comparer, item, self.question).boxed());
+        Ok(self.connection.all(requests.collect()).await)
     }
 
     /// An object that has left the placement, if the hub would delete it. Adopted, shared and kept objects stay.
     async fn preview_surplus(
         &self,
         entry: &AppliedResourceMeta,
-        desired: &Desired,
         facts: &Facts,
     ) -> Result<Option<ObjectPreview>, ApiError> {
         let id = id_of(entry);
-        let kind = self.discovery.kind(&gvk_of(&id)).await?;
+        let kind = self.connection.discovery.kind(&gvk_of(&id)).await?;
         let Some(kind) = kind.filter(|_| entry.origin != Some(Origin::Adopted)) else {
             return Ok(None);
         };
-        let live = self
-            .writer
-            .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
+        let live = self.connection.writer.get_dyn(&kind.resource, &id);
         let live = live.await?.filter(|live| {
             is_owned_by(live, &facts.work_uid)
                 && live.metadata.owner_references.iter().flatten().count() == 1
         });
         let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
-        let live = live.filter(|live| is_pruned(live, &desired.parent.placement));
+        let live = live.filter(|live| is_pruned(live, &self.desired.parent.placement));
         Ok(live.map(|live| ObjectPreview {
             id,
             member: Some(comparable(&live, &live.object)),
             ..ObjectPreview::default()
         }))
     }
+}
+
+async fn preview_item(
+    comparer: &Comparer<'_>,
+    item: &Item<'_>,
+    question: Question,
+) -> ObjectPreview {
+    let (facts, problem) = (comparer.facts, item.outcome().problem);
+    let waits = problem
+        .as_ref()
+        .is_some_and(|problem| problem.reason == ManifestReason::PreparingToProcess);
+    let mut object = ObjectPreview {
+        id: item.id().clone(),
+        // An object that waits for its kind is created after the CustomResourceDefinition.
+        problem: problem
+            .filter(|_| !waits || item.kind.is_some())
+            .map(|problem| problem.message),
+        ..ObjectPreview::default()
+    };
+    if object.problem.is_some() || item.deleted_job.is_some() {
+        return object;
+    }
+    let Some(live) = &item.live else {
+        object.hub = Some(comparable(item.manifest, &item.manifest.object));
+        return object;
+    };
+    let against = match (question, &item.todo) {
+        (Question::Differences, _) => facts.apply.comparison.into(),
+        (Question::Delivery, Todo::Apply(basis)) => {
+            object.is_takeover = basis.note == Some(Origin::Adopted);
+            Against::DryRun {
+                force: facts.takes_fields() || is_managed_by_us_only(live),
+            }
+        }
+        (Question::Delivery, _) => return object,
+    };
+    let error = match comparer.sides(item, live, against).await {
+        Ok(sides) => {
+            (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
+            object.warning = match &sides.rejection {
+                Some(error) => Some(format!(
+                    "the result is an estimate, because the cluster rejects the dry run: {}",
+                    explain(item.id(), error)
+                )),
+                None if question == Question::Delivery => later_drift(comparer, item, live).await,
+                None => None,
+            };
+            sides.rejection.filter(|_| question == Question::Delivery)
+        }
+        Err(error) => Some(error),
+    };
+    object.problem = error.map(|error| explain(item.id(), &error));
+    object
+}
+
+/// Warns of fields that an apply leaves, and that would then keep the object from counting as applied.
+async fn later_drift(
+    comparer: &Comparer<'_>,
+    item: &Item<'_>,
+    live: &DynamicObject,
+) -> Option<String> {
+    let apply = comparer.facts.apply;
+    if !apply.keeps_drift() || apply.comparison != ComparisonOption::FullComparison {
+        return None;
+    }
+    let sides = comparer.sides(item, live, Against::Manifest).await.ok()?;
+    let mut fields = between(item.id(), &sides.hub, &sides.member);
+    fields.listed.retain(|field| field.value_in_hub.is_none());
+    (!fields.is_empty())
+        .then(|| format!("FullComparison then reports drift at {}", fields.summary()))
 }
 
 /// Whether the hub would delete an object that has left the placement, unless another placement wants it.

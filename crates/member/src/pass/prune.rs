@@ -9,78 +9,78 @@ use windlass_render::availability::{Availability, has_earlier_pods};
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 
-use crate::member::Member;
-use crate::pass::item::{Facts, Item, WAIT};
-use crate::removal::remover::{Fate, Removed, Task};
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, WAIT};
+use crate::removal::remover::{Fate, Removed, Remover, Task};
 use crate::rules::inventory::id_of;
+use crate::watch::placed::Watches;
 
-impl Member {
-    /// Removes objects that are no longer desired. Returns those that can't be removed yet, and when to try again.
-    pub(crate) async fn prune(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &mut Facts,
-    ) -> Result<Removed, ApiError> {
-        // The inventory may refer to an object that can't be read, so nothing is removed
-        // (docs/design.md#no-deletion-in-doubt).
-        let is_unreadable = |item: &Item<'_>| {
-            let problem = item.manifest.problem.as_ref();
-            problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
-        };
-        let surplus = facts.inventory.surplus(items.iter().map(Item::id));
-        if surplus.is_empty() || items.iter().any(is_unreadable) {
-            return Ok(Removed::default());
-        }
-        let task = Task {
-            work: &facts.work,
-            // If this placement does not select an object that another one placed, that proves nothing.
-            fate: match facts.is_taken {
-                true => Fate::Released,
-                false => Fate::Pruned(&*facts.demand, rollout(items)),
-            },
-            about: facts.digest,
-        };
-        let removed = match self.remove_entries(&surplus, task).await {
-            Err(error @ ApiError::Unauthorized(_)) => return Err(error),
-            Err(error) => {
-                self.answers().await?;
-                return Ok(Removed {
-                    waits: vec![error.message().to_owned()],
-                    retry: Some(error.retry_after().unwrap_or(WAIT)),
-                    ..Removed::default()
-                });
-            }
-            Ok(removed) => removed,
-        };
-        facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
-        let left = facts.inventory.surplus(items.iter().map(Item::id));
-        for item in items {
-            self.name_obstacle(item, &left);
-        }
-        Ok(removed)
+/// Removes objects that are no longer desired. Returns those that can't be removed yet, and when to try again.
+pub(crate) async fn prune(
+    remover: &Remover<'_>,
+    watches: &Watches,
+    items: &mut [Item<'_>],
+    facts: &mut Facts,
+) -> Result<Removed, ApiError> {
+    // The inventory may refer to an object that can't be read, so nothing is removed
+    // (docs/design.md#no-deletion-in-doubt).
+    let is_unreadable = |item: &Item<'_>| {
+        let problem = item.manifest.problem.as_ref();
+        problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
+    };
+    let surplus = facts.inventory.surplus(items.iter().map(Item::id));
+    if surplus.is_empty() || items.iter().any(is_unreadable) {
+        return Ok(Removed::default());
     }
+    let task = Task {
+        work: &facts.work,
+        // If this placement does not select an object that another one placed, that proves nothing.
+        fate: match facts.is_taken {
+            true => Fate::Released,
+            false => Fate::Pruned(&*facts.demand, rollout(items)),
+        },
+        about: facts.digest,
+    };
+    let removed = match remover.remove_entries(&surplus, task).await {
+        Err(error @ ApiError::Unauthorized(_)) => return Err(error),
+        Err(error) => {
+            remover.connection.answers().await?;
+            return Ok(Removed {
+                waits: vec![error.message().to_owned()],
+                retry: Some(error.retry_after().unwrap_or(WAIT)),
+                ..Removed::default()
+            });
+        }
+        Ok(removed) => removed,
+    };
+    facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
+    let left = facts.inventory.surplus(items.iter().map(Item::id));
+    for item in items {
+        name_obstacle(watches, item, &left);
+    }
+    Ok(removed)
+}
 
-    /// Adds to the message of a refused object which dropped object may be in its way.
-    fn name_obstacle(&self, item: &mut Item<'_>, left: &[AppliedResourceMeta]) {
-        let refused = item.problem.as_mut();
-        let (Some(problem), Some(kind)) = (refused, &item.kind) else {
-            return;
-        };
-        if problem.reason != ManifestReason::ManifestApplyFailed {
-            return;
-        }
-        let new = &item.manifest.id;
-        let same_kind = left
-            .iter()
-            .map(id_of)
-            .filter(|old| old.kind == new.kind && old.group == new.group);
-        let mut advice = same_kind.filter_map(|old| {
-            let live = self.watches.get(kind, &old)?;
-            obstacle(&problem.message, new, (&old, &live))
-        });
-        if let Some(advice) = advice.next() {
-            problem.message = format!("{}; {advice}", problem.message);
-        }
+/// Adds to the message of a refused object which dropped object may be in its way.
+fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResourceMeta]) {
+    let refused = item.problem.as_mut();
+    let (Some(problem), Some(kind)) = (refused, &item.kind) else {
+        return;
+    };
+    if problem.reason != ManifestReason::ManifestApplyFailed {
+        return;
+    }
+    let new = &item.manifest.id;
+    let same_kind = left
+        .iter()
+        .map(id_of)
+        .filter(|old| old.kind == new.kind && old.group == new.group);
+    let mut advice = same_kind.filter_map(|old| {
+        let live = watches.get(kind, &old)?;
+        obstacle(&problem.message, new, (&old, &live))
+    });
+    if let Some(advice) = advice.next() {
+        problem.message = format!("{}; {advice}", problem.message);
     }
 }
 

@@ -15,18 +15,19 @@ use std::time::Duration;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
-use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::availability::holds;
-use windlass_render::deletion::{Case, Cause, Hold, Verdict, decide, is_job, is_kept};
+use windlass_render::deletion::{Cause, Hold, Verdict, is_job};
 use windlass_render::immutable::is_immutable;
 use windlass_render::manifest::Manifest;
 
 use crate::client::applier::repeats_a_key;
-use crate::member::Member;
-use crate::pass::item::{Facts, Item, Todo};
-use crate::rules::marks::{as_json, has_hash_of, is_owned_by, prepared, probe_name};
+use crate::client::writer::MemberWriter;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, Todo};
+use crate::rules::marks::{has_hash_of, is_owned_by, prepared, probe_name};
 use crate::rules::subset::first_difference;
+use crate::watch::memory::Memory;
 
 /// The watch reports the end of a Job, so this look is only a fallback.
 const LOOK_AGAIN: Duration = Duration::from_secs(30);
@@ -48,19 +49,22 @@ enum Step {
     Rejected(ApiError),
 }
 
-impl Member {
-    /// See the module.
+/// Replaces the Jobs of one pass.
+pub(crate) struct JobReplacer<'a> {
+    pub writer: &'a MemberWriter,
+    pub memory: &'a Memory,
+    pub facts: &'a Facts,
+}
+
+impl JobReplacer<'_> {
+    /// Handles the Jobs that are about to be applied.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub(crate) async fn replace_jobs(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
+    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         let is_due = |item: &Item<'_>| is_job(item.id()) && matches!(item.todo, Todo::Apply(_));
         for item in items.iter_mut().filter(|item| is_due(item)) {
-            let (error, what) = match self.replace_job(item, facts).await {
+            let (error, what) = match self.replace_job(item).await {
                 Ok(Step::Apply) => continue,
                 Ok(Step::Wait) => {
                     let why = "its Pod template has changed, and the hub will replace the Job once it has finished; \
@@ -74,27 +78,25 @@ impl Member {
                     continue;
                 }
                 Ok(Step::Rejected(error)) => (error, "the cluster would reject the new Job"),
-                Err(error @ ApiError::Unauthorized(_)) => return Err(error),
                 Err(error) => (error, "replacing the Job failed"),
             };
             let why = error
                 .message()
                 .replace(&probe_name(item.id()), &item.id().name);
-            let reason = ManifestReason::ManifestApplyFailed;
-            self.failed(item, facts, reason, &error, format!("{what}: {why}"));
+            item.fail_write(self.memory, self.facts, error, format!("{what}: {why}"))?;
         }
         Ok(())
     }
 
-    async fn replace_job(&self, item: &Item<'_>, facts: &Facts) -> Result<Step, ApiError> {
+    async fn replace_job(&self, item: &Item<'_>) -> Result<Step, ApiError> {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
             return Ok(Step::Apply);
         };
-        if has_hash_of(live, item.manifest) || !is_owned_by(live, &facts.work_uid) {
+        if has_hash_of(live, item.manifest) || !is_owned_by(live, &self.facts.work_uid) {
             return Ok(Step::Apply);
         }
         let (kind, manifest) = (&kind.resource, item.manifest_for(live));
-        let Some(object) = prepared(&manifest, &facts.work) else {
+        let Some(object) = prepared(&manifest, &self.facts.work) else {
             return Ok(Step::Apply);
         };
         let is_refused = match self.writer.check_apply_dyn(kind, &object, true).await {
@@ -103,7 +105,9 @@ impl Member {
             Err(error @ ApiError::Unauthorized(_)) => return Err(error),
             _ => false,
         };
-        let permit = match verdict(item, live, facts) {
+        let is_running = !holds(live, "Complete") && !holds(live, "Failed");
+        let cause = Some(Cause::Replaced);
+        let permit = match item.replacement_verdict(live, self.facts, cause, is_running) {
             Verdict::Delete(permit) if is_refused => Some(permit),
             Verdict::Hold(Hold::Dependents) if is_refused => None,
             _ => return Ok(Step::Apply),
@@ -118,7 +122,7 @@ impl Member {
             return Ok(Step::Wait);
         };
         self.writer.delete(kind, &permit).await?;
-        facts.demand.deleted(&permit);
+        self.facts.demand.deleted(&permit);
         Ok(Step::Deleted)
     }
 
@@ -142,21 +146,6 @@ impl Member {
             created => Ok(template(&created?.data)),
         }
     }
-}
-
-fn verdict(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Verdict {
-    let (object, demand) = (as_json(live), &facts.demand);
-    let origin = facts
-        .inventory
-        .get(item.id())
-        .and_then(|entry| entry.origin);
-    let cause = Some(Cause::Replaced);
-    let mut case = Case::new((item.id(), &object), demand.placement(), cause, &[]);
-    case.is_adopted = origin != Some(Origin::Created);
-    case.is_kept |= is_kept(&item.manifest.object);
-    case.protection = demand.protection();
-    case.has_dependents = !holds(live, "Complete") && !holds(live, "Failed");
-    decide(&case)
 }
 
 /// For Jobs that the server can't apply, and so can't compare.

@@ -2,85 +2,78 @@
 
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 
-use crate::member::{Member, gvk_of};
-use crate::pass::item::{Facts, Item};
+use crate::client::connection::gvk_of;
+use crate::pass::facts::Facts;
+use crate::pass::item::Item;
+use crate::watch::memory::Memory;
 
-impl Member {
-    /// Looks up the API resources of the kinds.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub(crate) async fn resolve(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
-        let crds: Vec<&Manifest> = items
-            .iter()
-            .map(|item| item.manifest)
-            .filter(|m| m.id.kind == "CustomResourceDefinition")
-            .collect();
-        for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-            let id = item.manifest.id.clone();
-            match self.discovery.kind(&gvk_of(&id)).await? {
-                None if crds.iter().any(|crd| defines(crd, &id)) => {
-                    item.wait(format!(
-                        "waiting for the kind {} to be established on the cluster",
-                        id.kind
-                    ));
-                }
-                None => {
-                    let version = id.api_version();
-                    let message = format!(
-                        "this cluster has no kind {} in {version}; install it there, or place its \
-                         CustomResourceDefinition too",
-                        id.kind
-                    );
-                    self.set_aside(
-                        item,
-                        facts,
-                        Problem {
-                            reason: ManifestReason::DecodingErred,
-                            message,
-                        },
-                    );
-                }
-                Some(known) if known.namespaced != id.namespace.is_some() => {
-                    let message = if known.namespaced {
-                        format!(
-                            "{} is namespaced, but the manifest has no namespace",
-                            id.kind
-                        )
-                    } else {
-                        format!(
-                            "{} is cluster-scoped; remove the namespace from the manifest",
-                            id.kind
-                        )
-                    };
-                    item.stop(ManifestReason::ManifestApplyFailed, message, None);
-                }
-                Some(known) => item.kind = Some(known),
+/// Looks up the API resources of the kinds.
+///
+/// # Errors
+/// The cluster did not answer.
+pub(crate) async fn resolve(
+    discovery: &Discovery,
+    memory: &Memory,
+    items: &mut [Item<'_>],
+    facts: &Facts,
+) -> Result<(), ApiError> {
+    let crds: Vec<&Manifest> = items
+        .iter()
+        .map(|item| item.manifest)
+        .filter(|m| m.id.kind == "CustomResourceDefinition")
+        .collect();
+    for item in items.iter_mut().filter(|item| item.problem.is_none()) {
+        let id = item.manifest.id.clone();
+        match discovery.kind(&gvk_of(&id)).await? {
+            None if crds.iter().any(|crd| defines(crd, &id)) => {
+                item.wait(format!(
+                    "waiting for the kind {} to be established on the cluster",
+                    id.kind
+                ));
             }
+            None => {
+                let version = id.api_version();
+                let message = format!(
+                    "this cluster has no kind {} in {version}; install it there, or place its \
+                     CustomResourceDefinition too",
+                    id.kind
+                );
+                let reason = ManifestReason::DecodingErred;
+                set_aside(memory, item, facts, Problem { reason, message });
+            }
+            Some(known) if known.namespaced != id.namespace.is_some() => {
+                let message = if known.namespaced {
+                    format!(
+                        "{} is namespaced, but the manifest has no namespace",
+                        id.kind
+                    )
+                } else {
+                    format!(
+                        "{} is cluster-scoped; remove the namespace from the manifest",
+                        id.kind
+                    )
+                };
+                item.stop(ManifestReason::ManifestApplyFailed, message, None);
+            }
+            Some(known) => item.kind = Some(known),
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    /// Skips an item that only another change can fix. It is retried at longer and longer intervals.
-    pub(crate) fn set_aside(&self, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
-        let about = item.manifest.digest;
-        let now = clock::monotonic();
-        let work = facts.work_name();
-        let wait = match self.memory.held(work, item.id(), about, now) {
-            Some((_, left)) => left,
-            None => self
-                .memory
-                .failed(work, item.id(), about, &problem, None, now),
-        };
-        item.stop(problem.reason, problem.message, Some(wait));
-    }
+/// Skips an item that only another change can fix. It is retried at longer and longer intervals.
+pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
+    let about = item.manifest.digest;
+    let now = clock::monotonic();
+    let work = facts.work_name();
+    let wait = match memory.held(work, item.id(), about, now) {
+        Some((_, left)) => left,
+        None => memory.failed(work, item.id(), about, &problem, None, now),
+    };
+    item.stop(problem.reason, problem.message, Some(wait));
 }
 
 /// Whether a manifest is the CustomResourceDefinition of that kind in that version.

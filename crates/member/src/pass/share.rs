@@ -11,17 +11,19 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_status::digest::Digest;
 
-use crate::member::Member;
-use crate::pass::item::{Facts, Item};
+use crate::client::works::Works;
+use crate::client::writer::MemberWriter;
+use crate::join::claimant::Claimant;
+use crate::pass::facts::Facts;
+use crate::pass::item::Item;
 use crate::rules::changed_fields::{between, comparable};
-use crate::rules::marks::{Marks, as_json, is_owned_by, marked};
-use crate::watch::memory::Comparison;
+use crate::rules::marks::{Marks, as_json, is_owned_by, marked, test_unchanged};
+use crate::watch::memory::{Comparison, Memory};
 
 type Pairs = BTreeMap<String, String>;
 
@@ -111,41 +113,39 @@ fn add(live: &mut Pairs, wanted: &Pairs, before: &[String]) -> Vec<String> {
     added
 }
 
-impl Member {
+/// Updates the shared Namespaces of one pass.
+pub(crate) struct Sharer<'a> {
+    pub writer: &'a MemberWriter,
+    pub works: &'a Works,
+    pub claimant: &'a Claimant,
+    pub memory: &'a Memory,
+    pub facts: &'a Facts,
+}
+
+impl Sharer<'_> {
     /// Updates the Namespaces that this placement shares, and removes outdated additions from those that it owns.
-    pub(crate) async fn share(
-        &self,
-        items: &mut [Item<'_>],
-        facts: &Facts,
-    ) -> Result<(), ApiError> {
+    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         for item in items
             .iter_mut()
             .filter(|item| item.is_namespace() && item.problem.is_none())
         {
-            match self.share_one(item, facts).await {
+            match self.share_one(item).await {
                 Ok(()) => {}
                 Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => {
                     item.wait(
                         "the Namespace has changed on the cluster; the hub will retry".to_owned(),
                     );
                 }
-                Err(error @ ApiError::Unauthorized(_)) => return Err(error),
                 Err(error) => {
                     let message = error.message().to_owned();
-                    self.failed(
-                        item,
-                        facts,
-                        ManifestReason::ManifestApplyFailed,
-                        &error,
-                        message,
-                    );
+                    item.fail_write(self.memory, self.facts, error, message)?;
                 }
             }
         }
         Ok(())
     }
 
-    async fn share_one(&self, item: &mut Item<'_>, facts: &Facts) -> Result<(), ApiError> {
+    async fn share_one(&self, item: &mut Item<'_>) -> Result<(), ApiError> {
         let (Some(mut live), Some(kind)) = (item.live.clone(), &item.kind) else {
             return Ok(());
         };
@@ -154,10 +154,10 @@ impl Member {
                 .keys()
                 .any(|key| key.starts_with(labels::SHARED_BY))
         };
-        if !(item.is_shared || has_additions() && is_owned_by(&live, &facts.work_uid)) {
+        if !(item.is_shared || has_additions() && is_owned_by(&live, &self.facts.work_uid)) {
             return Ok(());
         }
-        let (work, id) = (facts.work_name(), item.id());
+        let (work, id) = (self.facts.work_name(), item.id());
         let manifest = item.manifest_for(&live);
         let wanted = marked(&manifest.object, &Marks::default());
         let wanted = wanted.as_ref().map(Metadata::of).unwrap_or_default();
@@ -166,18 +166,18 @@ impl Member {
         if item.is_shared {
             next = next.shared(&wanted, work);
         } else {
-            next.withdraw(&wanted, |other| other == work || !self.has_work(other));
+            next.withdraw(&wanted, |other| {
+                other == work || !self.works.may_exist(other)
+            });
         }
         if next != now {
-            self.may_write().await?;
+            self.claimant.may_write().await?;
             // The cache omits some annotations, so the patch names only the keys that change.
             let document = |of: &Metadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
             let mut patch = json_patch::diff(&document(&now), &document(&next));
-            let version = json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.resource_version()});
+            let version = test_unchanged(&live);
             patch.0.splice(0..0, serde_json::from_value(version).ok());
-            let patched = self
-                .writer
-                .json_patch_dyn(&kind.resource, None, &id.name, &patch);
+            let patched = self.writer.json_patch_dyn(&kind.resource, id, &patch);
             live = Arc::new(patched.await?);
         }
         if item.is_shared {

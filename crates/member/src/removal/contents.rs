@@ -14,7 +14,7 @@ use windlass_cluster::{ApiError, Discovery};
 use windlass_render::deletion::{Contents, keeps};
 use windlass_render::manifest::ManifestId;
 
-use crate::member::Member;
+use crate::client::connection::Connection;
 use crate::rules::marks::{OWNER_KIND, annotation};
 
 /// Objects per page of a list.
@@ -40,68 +40,66 @@ enum Weight {
     Staying,
 }
 
-impl Member {
-    /// The contents of a Namespace or CRD, for the AppliedWork with that UID. `goes_on`: its placement stays on the
-    /// cluster.
-    ///
-    /// # Errors
-    /// The contents are unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
-    pub(crate) async fn contents(
-        &self,
-        id: &ManifestId,
-        live: &DynamicObject,
-        (work_uid, goes_on): (&str, bool),
-    ) -> Result<Contents, ApiError> {
-        let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
-        let client = self.writer.client();
-        let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
-        let mut asker = Asker {
-            work_uid,
-            goes_on,
-            may_cascade,
-            inside: BTreeSet::new(),
+/// The contents of a Namespace or CRD, for the AppliedWork with that UID. `goes_on`: its placement stays on the
+/// cluster.
+///
+/// # Errors
+/// The contents are unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
+pub(super) async fn contents_of(
+    connection: &Connection,
+    id: &ManifestId,
+    live: &DynamicObject,
+    (work_uid, goes_on): (&str, bool),
+) -> Result<Contents, ApiError> {
+    let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
+    let client = connection.writer.client();
+    let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
+    let mut asker = Asker {
+        work_uid,
+        goes_on,
+        may_cascade,
+        inside: BTreeSet::new(),
+    };
+    let kinds: Vec<ApiResource> = if namespace.is_some() {
+        asker.inside.insert((String::new(), "Namespace".to_owned()));
+        let mut all = all_kinds(&connection.discovery).await?;
+        // The annotation is also the way out if the server of some API is gone for good.
+        all.silent.retain(|_| !may_cascade);
+        namespaced_kinds(all)?
+    } else {
+        kind_of_crd(live).into_iter().collect()
+    };
+    asker.inside.extend(
+        kinds
+            .iter()
+            .map(|kind| (kind.group.clone(), kind.kind.clone())),
+    );
+    let found = Mutex::new(Contents::Nothing);
+    for kind in &kinds {
+        let api = match namespace {
+            Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+            None => Api::all_with(client.clone(), kind),
         };
-        let kinds: Vec<ApiResource> = if namespace.is_some() {
-            asker.inside.insert((String::new(), "Namespace".to_owned()));
-            let mut all = all_kinds(&self.discovery).await?;
-            // The annotation is also the way out if the server of some API is gone for good.
-            all.silent.retain(|_| !may_cascade);
-            namespaced_kinds(all)?
-        } else {
-            kind_of_crd(live).into_iter().collect()
-        };
-        asker.inside.extend(
-            kinds
-                .iter()
-                .map(|kind| (kind.group.clone(), kind.kind.clone())),
-        );
-        let found = Mutex::new(Contents::Nothing);
-        for kind in &kinds {
-            let api = match namespace {
-                Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
-                None => Api::all_with(client.clone(), kind),
-            };
-            let stays = |object: &Metadata| {
-                let weight = asker.weigh(&kind.kind, object);
-                let name = || format!("{} {}", kind.kind, place_of(object, namespace));
-                let mut found = found.lock();
-                match (weight, &*found) {
-                    (Weight::Foreign, Contents::Nothing) => *found = Contents::Foreign(name()),
-                    (Weight::Placed, Contents::Nothing | Contents::Foreign(_)) => {
-                        *found = Contents::Placed(name());
-                    }
-                    _ => {}
+        let stays = |object: &Metadata| {
+            let weight = asker.weigh(&kind.kind, object);
+            let name = || format!("{} {}", kind.kind, place_of(object, namespace));
+            let mut found = found.lock();
+            match (weight, &*found) {
+                (Weight::Foreign, Contents::Nothing) => *found = Contents::Foreign(name()),
+                (Weight::Placed, Contents::Nothing | Contents::Foreign(_)) => {
+                    *found = Contents::Placed(name());
                 }
-                weight == Weight::Staying
-            };
-            match first_where(&api, kind, stays).await {
-                Ok(Some(_)) => return Ok(Contents::Staying),
-                Err(error) if error.is_outage() || !may_cascade => return Err(error),
-                Ok(None) | Err(_) => {}
+                _ => {}
             }
+            weight == Weight::Staying
+        };
+        match first_where(&api, kind, stays).await {
+            Ok(Some(_)) => return Ok(Contents::Staying),
+            Err(error) if error.is_outage() || !may_cascade => return Err(error),
+            Ok(None) | Err(_) => {}
         }
-        Ok(found.into_inner())
     }
+    Ok(found.into_inner())
 }
 
 impl Asker<'_> {

@@ -13,12 +13,15 @@ use windlass_api::ObjectKey;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::parent::whose;
+use windlass_render::revision::text_of;
 
-use crate::member::{Member, belongs_to_another};
+use crate::client::connection::Connection;
+use crate::client::works::{Works, belongs_to_another};
 use crate::removal::demand::Demand;
 use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
 use crate::rules::marks::with_owner;
-use crate::watch::placed::AT_ONCE;
+use crate::watch::memory::Memory;
+use crate::watch::placed::{AT_ONCE, Wake};
 
 /// How long to wait for a pass of the heir. The wait ends, because the heir may be handing something to the giver.
 const BUSY: Duration = Duration::from_millis(500);
@@ -30,10 +33,18 @@ pub(crate) struct Bequest<'a> {
     pub live: DynamicObject,
 }
 
-impl Member {
+/// Gives objects to another placement, and wakes it.
+pub(crate) struct HandOver<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub memory: &'a Memory,
+    pub wake: &'a Wake,
+}
+
+impl HandOver<'_> {
     /// Hands objects over. Returns one result per object: whether the heir has it now. If not, something has changed
     /// in the meantime, and the next look decides again.
-    pub(crate) async fn hand_over(
+    pub async fn run(
         &self,
         from: &AppliedWork,
         (heir, demand): (&ObjectKey, &dyn Demand),
@@ -43,8 +54,8 @@ impl Member {
         let Some(parent) = demand.heir(heir) else {
             return not_now();
         };
-        let name = self.work_name(&parent).await?;
-        let lock = self.work_lock(&name);
+        let name = self.works.name_for(&parent).await?;
+        let lock = self.works.lock(&name);
         let Ok(_held) = tokio::time::timeout(clock::jitter(BUSY, 0.5), lock.lock()).await else {
             return not_now();
         };
@@ -54,8 +65,9 @@ impl Member {
         }
         let namespace = &from.spec.work_namespace;
         let listed = async {
-            let known = self.find_work(&name).await?;
+            let known = self.works.find(&name).await?;
             let work = self
+                .works
                 .own_or_create(known, &parent, (&name, namespace))
                 .await?;
             self.list_bequests(work, (heir, namespace), objects).await
@@ -64,7 +76,7 @@ impl Member {
             Ok(Some(work)) => work,
             Ok(None) => return not_now(),
             Err(ApiError::Conflict(_) | ApiError::AlreadyExists(_) | ApiError::NotFound(_)) => {
-                self.read_work(&name).await?;
+                self.works.read(&name).await?;
                 return not_now();
             }
             Err(error) => return Err(error),
@@ -72,7 +84,7 @@ impl Member {
         let moves = objects
             .iter()
             .map(|object| self.move_to(object, from, &to).boxed());
-        let results = self.all(moves.collect()).await;
+        let results = self.connection.all(moves.collect()).await;
         (self.wake)(&name, AT_ONCE);
         Ok(results)
     }
@@ -80,7 +92,7 @@ impl Member {
     /// Adds the objects to the heir's inventory; none if the AppliedWork can't take them.
     async fn list_bequests(
         &self,
-        mut work: AppliedWork,
+        work: AppliedWork,
         (heir, namespace): (&ObjectKey, &str),
         objects: &[Bequest<'_>],
     ) -> Result<Option<AppliedWork>, ApiError> {
@@ -100,10 +112,13 @@ impl Member {
             uid: object.live.uid(),
             ..object.entry.clone()
         }));
-        work.status.get_or_insert_default().applied_resources = Some(entries);
+        let digest = text_of(&work).map(str::to_owned);
         // This is written even if nothing changes. It fails if the cached AppliedWork no longer exists; an owner
         // reference to that would let the cluster delete the objects.
-        self.put_work_status(&work).await.map(Some)
+        self.works
+            .put_status(&work, Some(entries), digest)
+            .await
+            .map(Some)
     }
 
     async fn move_to(
@@ -116,9 +131,10 @@ impl Member {
         let Some(patch) = with_owner(&object.live, from, to) else {
             return Ok(false);
         };
-        let patched =
-            self.writer
-                .json_patch_dyn(&object.kind, id.namespace.as_deref(), &id.name, &patch);
+        let patched = self
+            .connection
+            .writer
+            .json_patch_dyn(&object.kind, &id, &patch);
         match patched.await {
             Ok(_) => {
                 tracing::info!(object = %id, "handed {id} over to AppliedWork {}", to.name_any());

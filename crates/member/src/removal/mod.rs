@@ -2,8 +2,7 @@
 
 pub mod contents;
 pub mod demand;
-pub(crate) mod hand_over;
-pub(crate) mod promised;
+mod hand_over;
 pub mod regroup;
 pub mod release;
 pub(crate) mod remove_work;

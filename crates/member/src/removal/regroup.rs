@@ -9,12 +9,16 @@ use std::collections::HashSet;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkStatus};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
-use crate::member::{Member, belongs_to_another};
+use crate::client::connection::Connection;
+use crate::client::works::{Works, belongs_to_another};
+use crate::join::claimant::Claimant;
+use crate::removal::release::ensure_work;
+use crate::removal::remover::Remover;
 use crate::rules::inventory::id_of;
 use crate::rules::marks::with_owner;
 
@@ -27,65 +31,56 @@ pub struct Share {
     pub objects: Vec<ManifestId>,
 }
 
-impl Member {
-    /// Moves each share of an AppliedWork to another one. Objects that are in no share stay.
-    ///
-    /// # Errors
-    /// See [`ApiError`]. A retry continues where it stopped.
-    pub async fn split(
-        &self,
-        parent: &Parent,
-        from: &str,
-        namespace: &str,
-        shares: &[Share],
-    ) -> Result<(), ApiError> {
-        let Some(mut source) = self.own_work(from, namespace).await? else {
+/// Moves the objects of one placement between its AppliedWorks.
+pub(crate) struct Regrouper<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub claimant: &'a Claimant,
+    pub remover: Remover<'a>,
+    pub parent: &'a Parent,
+    /// The cluster's namespace on the hub.
+    pub namespace: &'a str,
+}
+
+impl Regrouper<'_> {
+    pub async fn split(&self, from: &str, shares: &[Share]) -> Result<(), ApiError> {
+        let Some(mut source) = self.own_work(from).await? else {
             return Ok(());
         };
-        self.may_write().await?;
+        self.claimant.may_write().await?;
         for share in shares.iter().filter(|share| share.work != from) {
             let ids: HashSet<ManifestId> =
                 share.objects.iter().map(ManifestId::any_version).collect();
             let entries = entries_of(&source, |id| ids.contains(&id.any_version()));
             if !entries.is_empty() {
-                let target = self.made_work(parent, &share.work, namespace).await?;
+                let target = self.made_work(&share.work).await?;
                 source = self.shift(source, target, entries).await?;
             }
         }
         Ok(())
     }
 
-    /// Moves all objects of some AppliedWorks to another one, and deletes the empty ones.
-    ///
-    /// # Errors
-    /// See [`ApiError`]. A retry continues where it stopped.
-    pub async fn absorb(
-        &self,
-        parent: &Parent,
-        into: &str,
-        namespace: &str,
-        others: &[String],
-    ) -> Result<(), ApiError> {
+    pub async fn absorb(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
         for name in others.iter().filter(|name| *name != into) {
-            let Some(source) = self.own_work(name, namespace).await? else {
+            let Some(source) = self.own_work(name).await? else {
                 continue;
             };
-            self.may_write().await?;
+            self.claimant.may_write().await?;
             let entries = entries_of(&source, |_| true);
-            let target = self.made_work(parent, into, namespace).await?;
+            let target = self.made_work(into).await?;
             let source = self.shift(source, target, entries).await?;
             // If an object still refers to the AppliedWork, the object stays.
-            self.writer.orphan_work(&source).await?;
+            self.connection.writer.orphan_work(&source).await?;
         }
         Ok(())
     }
 
     /// The AppliedWork of that name from the server, if it exists and belongs to this cluster.
-    async fn own_work(&self, name: &str, namespace: &str) -> Result<Option<AppliedWork>, ApiError> {
-        let work = self.read_work(name).await?;
+    async fn own_work(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+        let work = self.works.read(name).await?;
         match work
             .as_ref()
-            .and_then(|work| belongs_to_another(work, namespace))
+            .and_then(|work| belongs_to_another(work, self.namespace))
         {
             Some(message) => Err(ApiError::Rejected(message)),
             None => Ok(work),
@@ -93,15 +88,10 @@ impl Member {
     }
 
     /// The AppliedWork of that name. It belongs to the placement from now on, regardless of its earlier owner.
-    async fn made_work(
-        &self,
-        parent: &Parent,
-        name: &str,
-        namespace: &str,
-    ) -> Result<AppliedWork, ApiError> {
-        match self.own_work(name, namespace).await? {
-            Some(work) => self.marked(work, parent).await,
-            None => self.ensure_work(parent, name, namespace).await,
+    async fn made_work(&self, name: &str) -> Result<AppliedWork, ApiError> {
+        match self.own_work(name).await? {
+            Some(work) => self.works.marked(work, self.parent).await,
+            None => ensure_work(&self.remover, self.parent, name, self.namespace).await,
         }
     }
 
@@ -127,7 +117,7 @@ impl Member {
         let moves = entries
             .iter()
             .map(|entry| self.move_owner(entry, &source, &target).boxed());
-        for moved in self.all(moves.collect()).await {
+        for moved in self.connection.all(moves.collect()).await {
             moved?;
         }
         let moved: HashSet<ManifestId> = entries
@@ -144,16 +134,12 @@ impl Member {
         work: &AppliedWork,
         entries: Vec<AppliedResourceMeta>,
     ) -> Result<AppliedWork, ApiError> {
-        let status = AppliedWorkStatus {
-            applied_resources: (!entries.is_empty()).then_some(entries),
-            digest: None,
-        };
-        let mut changed = work.clone();
-        if changed.status.clone().unwrap_or_default() == status {
-            return Ok(changed);
+        let entries = (!entries.is_empty()).then_some(entries);
+        let status = work.status.clone().unwrap_or_default();
+        if status.applied_resources == entries && status.digest.is_none() {
+            return Ok(work.clone());
         }
-        changed.status = Some(status);
-        self.put_work_status(&changed).await
+        self.works.put_status(work, entries, None).await
     }
 
     async fn move_owner(
@@ -163,20 +149,16 @@ impl Member {
         target: &AppliedWork,
     ) -> Result<(), ApiError> {
         let id = id_of(entry);
-        let Some(kind) = self.kind_of(entry, &id).await? else {
+        let Some(kind) = self.connection.kind_of(entry).await? else {
             return Ok(());
         };
-        let namespace = id.namespace.as_deref();
-        let Some(live) = self.writer.get_dyn(&kind, namespace, &id.name).await? else {
+        let writer = &self.connection.writer;
+        let Some(live) = writer.get_dyn(&kind, &id).await? else {
             return Ok(());
         };
         match moved(&live, source, target) {
             None => Ok(()),
-            Some(patch) => self
-                .writer
-                .json_patch_dyn(&kind, namespace, &id.name, &patch)
-                .await
-                .map(drop),
+            Some(patch) => writer.json_patch_dyn(&kind, &id, &patch).await.map(drop),
         }
     }
 }

@@ -9,14 +9,17 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
+use parking_lot::Mutex;
 use windlass_api::finalizers;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
-use windlass_status::digest::Digest;
+use windlass_render::parent::Parent;
 
-use crate::member::Member;
-use crate::removal::remover::{Fate, Progress, Removal, RemovalStep, Task};
+use crate::client::connection::Connection;
+use crate::client::works::Works;
+use crate::client::writer::MemberWriter;
+use crate::removal::remover::{Fate, Progress, Removal, RemovalStep, Remover, Task};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::rules::marks::works_of;
 
@@ -29,12 +32,7 @@ const MAX_PASSES: usize = 4;
 /// Maximum number of attempts if a change conflicts with another writer.
 const TRIES: usize = 5;
 
-/// Whether an AppliedWork is deleted after its objects are released.
-pub(crate) fn is_being_released(work: &AppliedWork) -> bool {
-    work.metadata.deletion_timestamp.is_some() && is_held(work)
-}
-
-pub(crate) fn is_held(work: &AppliedWork) -> bool {
+pub(super) fn is_held(work: &AppliedWork) -> bool {
     finalizers::has(work, FINALIZER)
 }
 
@@ -47,16 +45,20 @@ pub struct Kept {
     pub broken: Vec<String>,
 }
 
-impl Member {
-    /// Checks the objects that this engine has released because the cluster leaves.
-    ///
-    /// # Errors
-    /// The cluster did not answer.
-    pub async fn kept(&self) -> Result<Kept, ApiError> {
-        let promised = self.promised.lock().clone();
+/// Released objects that must still exist after the cluster has left.
+#[derive(Default)]
+pub(crate) struct Promised(Mutex<Vec<AppliedResourceMeta>>);
+
+impl Promised {
+    pub fn add(&self, entries: Vec<AppliedResourceMeta>) {
+        self.0.lock().extend(entries);
+    }
+
+    pub async fn check(&self, connection: &Connection) -> Result<Kept, ApiError> {
+        let promised = self.0.lock().clone();
         let mut kept = Kept::default();
         for entry in &promised {
-            match self.problem_with(entry).await? {
+            match problem_with(connection, entry).await? {
                 Some(problem) => kept.broken.push(problem),
                 None => kept.number += 1,
             }
@@ -64,98 +66,115 @@ impl Member {
         kept.broken.sort();
         Ok(kept)
     }
+}
 
-    async fn problem_with(&self, entry: &AppliedResourceMeta) -> Result<Option<String>, ApiError> {
-        let id = id_of(entry);
-        let Some(kind) = self.kind_of(entry, &id).await? else {
-            return Ok(Some(format!("{id} was deleted with its kind")));
-        };
-        let (namespace, name) = (id.namespace.as_deref(), id.name.as_str());
-        let Some(live) = self.writer.get_dyn(&kind, namespace, name).await? else {
-            return Ok(Some(format!("{id} was deleted")));
-        };
-        let owner = works_of(&live).next();
-        Ok(if live.uid() != entry.uid {
-            Some(format!("{id} was deleted and recreated"))
-        } else if live.metadata.deletion_timestamp.is_some() {
-            Some(format!("{id} is being deleted"))
-        } else {
-            owner.map(|owner| format!("{id} is owned by AppliedWork {owner}"))
-        })
+async fn problem_with(
+    connection: &Connection,
+    entry: &AppliedResourceMeta,
+) -> Result<Option<String>, ApiError> {
+    let id = id_of(entry);
+    let Some(kind) = connection.kind_of(entry).await? else {
+        return Ok(Some(format!("{id} was deleted with its kind")));
+    };
+    let Some(live) = connection.writer.get_dyn(&kind, &id).await? else {
+        return Ok(Some(format!("{id} was deleted")));
+    };
+    let owner = works_of(&live).next();
+    Ok(if live.uid() != entry.uid {
+        Some(format!("{id} was deleted and recreated"))
+    } else if live.metadata.deletion_timestamp.is_some() {
+        Some(format!("{id} is being deleted"))
+    } else {
+        owner.map(|owner| format!("{id} is owned by AppliedWork {owner}"))
+    })
+}
+
+/// The AppliedWork of a placement. This finishes an interrupted release, and creates a missing AppliedWork.
+pub(crate) async fn ensure_work(
+    remover: &Remover<'_>,
+    parent: &Parent,
+    name: &str,
+    namespace: &str,
+) -> Result<AppliedWork, ApiError> {
+    let works = remover.works;
+    let is_being_released =
+        |work: &mut AppliedWork| work.metadata.deletion_timestamp.is_some() && is_held(work);
+    let mut known = works.find(name).await?;
+    if let Some(work) = known.take_if(is_being_released) {
+        // The process that started the release may no longer exist.
+        Box::pin(release_all(remover, work, Fate::Left)).await?;
+        known = works.read(name).await?;
     }
+    works.own_or_create(known, parent, (name, namespace)).await
+}
 
-    /// See the module. Safe to repeat. Returns the objects that stay.
-    pub(crate) async fn release_all(
-        &self,
-        work: AppliedWork,
-        fate: Fate<'_>,
-    ) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
-        let about = Digest::of_bytes(b"removal");
-        let name = work.name_any();
-        let inventory = inventory_of(&work);
-        self.hold(&work).await?;
-        let mut waits = Vec::new();
-        let (mut retry, mut progress) = (None, Progress::Routine);
-        for pass in 0..MAX_PASSES {
-            if pass > 0 {
-                clock::sleep(PAUSE).await;
-            }
-            let removed = self
-                .remove_entries(
-                    inventory.entries(),
-                    Task {
-                        work: &work,
-                        fate,
-                        about,
-                    },
-                )
-                .await?;
-            if removed.waits.is_empty() && removed.released == 0 {
-                self.let_go_of(&name).await?;
-                return Ok((Removal::Done.into(), entries(&inventory, &removed.kept)));
-            }
-            // The garbage collector removes owner references at the same time, which causes conflicts.
-            (waits, retry, progress) = (removed.waits, removed.retry, removed.progress);
+/// Releases all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
+pub(super) async fn release_all(
+    remover: &Remover<'_>,
+    work: AppliedWork,
+    fate: Fate<'_>,
+) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
+    let (writer, works) = (&remover.connection.writer, remover.works);
+    let name = work.name_any();
+    let inventory = inventory_of(&work);
+    hold(writer, works, &work).await?;
+    let mut waits = Vec::new();
+    let (mut retry, mut progress) = (None, Progress::Routine);
+    for pass in 0..MAX_PASSES {
+        if pass > 0 {
+            clock::sleep(PAUSE).await;
         }
-        if waits.is_empty() {
-            waits.push(format!(
-                "other writers to stop restoring the owner references to AppliedWork {name}"
-            ));
-            progress = Progress::Blocked;
+        let task = Task::for_all(&work, fate);
+        let removed = remover.remove_entries(inventory.entries(), task).await?;
+        if removed.waits.is_empty() && removed.released == 0 {
+            remove_finalizer(writer, works, &name).await?;
+            return Ok((Removal::Done.into(), entries(&inventory, &removed.kept)));
         }
-        let removal = Removal::Waiting {
-            for_what: waits,
-            retry: retry.or(Some(PAUSE)),
-        };
-        Ok((RemovalStep { removal, progress }, Vec::new()))
+        // The garbage collector removes owner references at the same time, which causes conflicts.
+        (waits, retry, progress) = (removed.waits, removed.retry, removed.progress);
     }
+    if waits.is_empty() {
+        waits.push(format!(
+            "other writers to stop restoring the owner references to AppliedWork {name}"
+        ));
+        progress = Progress::Blocked;
+    }
+    let removal = Removal::Waiting {
+        for_what: waits,
+        retry: retry.or(Some(PAUSE)),
+    };
+    Ok((RemovalStep { removal, progress }, Vec::new()))
+}
 
-    /// Deletes an AppliedWork, which still exists until [`Self::let_go_of`].
-    async fn hold(&self, work: &AppliedWork) -> Result<(), ApiError> {
-        if work.metadata.deletion_timestamp.is_some() {
+/// Deletes an AppliedWork, which still exists until [`remove_finalizer`].
+async fn hold(writer: &MemberWriter, works: &Works, work: &AppliedWork) -> Result<(), ApiError> {
+    if work.metadata.deletion_timestamp.is_some() {
+        return Ok(());
+    }
+    if let Some(held) = writer.add_finalizer(work, FINALIZER).await? {
+        works.observe(held);
+    }
+    writer.orphan_work(work).await
+}
+
+/// Removes the finalizer from an AppliedWork, if it has it.
+pub(super) async fn remove_finalizer(
+    writer: &MemberWriter,
+    works: &Works,
+    name: &str,
+) -> Result<(), ApiError> {
+    let mut conflict = ApiError::transient("it keeps changing");
+    for _ in 0..TRIES {
+        // The garbage collector may have changed it in the meantime.
+        let Some(work) = works.read(name).await?.filter(is_held) else {
             return Ok(());
+        };
+        match writer.remove_finalizers(&work, &[FINALIZER]).await {
+            Err(error @ ApiError::Conflict(_)) => conflict = error,
+            result => return result.map(drop),
         }
-        if let Some(held) = self.writer.add_finalizer(work, FINALIZER).await? {
-            self.observe_work(held);
-        }
-        self.writer.orphan_work(work).await
     }
-
-    /// Removes the finalizer from an AppliedWork, if it has it.
-    pub(crate) async fn let_go_of(&self, name: &str) -> Result<(), ApiError> {
-        let mut conflict = ApiError::transient("it keeps changing");
-        for _ in 0..TRIES {
-            // The garbage collector may have changed it in the meantime.
-            let Some(work) = self.read_work(name).await?.filter(is_held) else {
-                return Ok(());
-            };
-            match self.writer.remove_finalizers(&work, &[FINALIZER]).await {
-                Err(error @ ApiError::Conflict(_)) => conflict = error,
-                result => return result.map(drop),
-            }
-        }
-        Err(conflict)
-    }
+    Err(conflict)
 }
 
 /// The entries of objects that stay, with their current UIDs.

@@ -1,82 +1,53 @@
 //! Removes a Work: first its objects, then its AppliedWork.
 
 use kube::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
-use windlass_api::work::{AppliedWork, AppliedWorkStatus, RemovalMode};
+use windlass_api::work::{AppliedWork, RemovalMode};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::deletion::Cause;
 use windlass_render::parent::whose;
-use windlass_render::revision::Record;
-use windlass_status::digest::Digest;
+use windlass_render::revision::{Record, text_of};
 
-use crate::join::claim::Intent;
-use crate::member::{Member, belongs_to_another, gvk_of};
-use crate::removal::demand::{Alone, Demand};
-use crate::removal::release::is_held;
-use crate::removal::remover::{Fate, Removal, RemovalStep, Task};
+use crate::client::connection::{Connection, gvk_of};
+use crate::client::works::{Works, belongs_to_another};
+use crate::join::claimant::{Claimant, Intent};
+use crate::removal::demand::Demand;
+use crate::removal::release::{Promised, is_held, release_all, remove_finalizer};
+use crate::removal::remover::{Fate, Removal, RemovalStep, Remover, Task};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
+use crate::watch::watchers::Watchers;
 
-impl Member {
-    /// Takes the next step of removing a Work. Every step is safe to repeat.
-    pub async fn remove(&self, work: &str, placement: &ObjectKey, mode: RemovalMode) -> Removal {
-        self.remove_own(work, placement, None, mode).await
-    }
+/// Removes a placement from the cluster.
+pub(crate) struct WorkRemover<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub watchers: &'a Watchers,
+    pub claimant: &'a Claimant,
+    pub promised: &'a Promised,
+    pub remover: Remover<'a>,
+}
 
-    /// As [`Self::remove`], for the placement with that UID, if it is known. Objects of another placement with the
-    /// same name are not deleted.
-    pub async fn remove_own(
-        &self,
-        work: &str,
-        placement: &ObjectKey,
-        uid: Option<&str>,
-        mode: RemovalMode,
-    ) -> Removal {
-        let step = self.remove_step(work, placement, uid, mode);
-        step.await.removal
-    }
-
-    /// As [`Self::remove_own`]. Also reports whether the removal makes progress.
-    pub async fn remove_step(
-        &self,
-        work: &str,
-        placement: &ObjectKey,
-        uid: Option<&str>,
-        mode: RemovalMode,
-    ) -> RemovalStep {
-        let cause = match mode {
-            RemovalMode::Purge => Cause::Purged,
-            _ => Cause::PlacementDeleted,
-        };
-        let demand = Alone::demand(placement, cause, false);
-        self.remove_among(work, uid, mode, &*demand).await
-    }
-
-    /// As [`Self::remove_step`], for one of several placements. Objects that another one wants are handed over.
-    pub async fn remove_among(
+impl WorkRemover<'_> {
+    /// Takes the next step, while it holds the lock of the Work.
+    pub async fn step(
         &self,
         work: &str,
         uid: Option<&str>,
         mode: RemovalMode,
         demand: &dyn Demand,
     ) -> RemovalStep {
-        let work_lock = self.work_lock(work);
+        let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;
         let result = self.remove_all(work, (demand, uid), mode).await;
         if result.is_ok() {
-            self.note_contact();
+            self.connection.note_contact();
         }
         drop(held);
         drop(work_lock);
         let step = result.unwrap_or_else(|error| Removal::Failed(error).into());
         if matches!(step.removal, Removal::Done | Removal::OtherPlacement) {
-            self.watches.mirror(work, false);
-            self.watches.claim(work, &[]).await;
-            self.unmarked.end(work);
-            self.memory.end(work);
-            self.causes.end(work);
-            self.remove_work_lock(work);
+            self.watchers.end(work).await;
+            self.works.remove_lock(work);
         }
         step
     }
@@ -88,7 +59,7 @@ impl Member {
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
         // Removals are rare and must be certain, so the inventory is read again.
-        let Some(work) = self.read_work(name).await? else {
+        let Some(work) = self.works.read(name).await? else {
             return Ok(Removal::Done.into());
         };
         if whose(&work).is_some_and(|owner| owner != *demand.placement()) {
@@ -100,11 +71,13 @@ impl Member {
         let keep = matches!(mode, RemovalMode::Abandon | RemovalMode::Leave)
             || is_others && mode == RemovalMode::Purge
             || record.is_taking;
-        if self.verify_claim(Intent::Remove).await?.is_some() {
+        if self.claimant.verify(Intent::Remove).await?.is_some() {
             // This hub must not touch what another hub manages, and that must not block the deletion here.
             return Ok(Removal::Done.into());
         }
-        if let Some(message) = belongs_to_another(&work, &member_namespace(&self.cluster)) {
+        if let Some(message) =
+            belongs_to_another(&work, &member_namespace(&self.connection.cluster))
+        {
             // Leaving removes nothing, and nothing there belongs to this cluster's AppliedWork.
             return if keep {
                 Ok(Removal::Done.into())
@@ -120,7 +93,7 @@ impl Member {
                 RemovalMode::Leave => Fate::Left,
                 _ => Fate::Released,
             };
-            let (step, kept) = self.release_all(work, fate).await?;
+            let (step, kept) = release_all(&self.remover, work, fate).await?;
             if mode == RemovalMode::Leave {
                 self.promised.add(kept);
             }
@@ -139,28 +112,19 @@ impl Member {
         let is_held = is_held(&work);
         let inventory = inventory_of(&work);
         self.claim_kinds_of(name, &inventory).await?;
-        let about = Digest::of_bytes(b"removal");
-        let task = Task {
-            work: &work,
-            fate: Fate::Removed(demand),
-            about,
-        };
-        let removed = self.remove_entries(inventory.entries(), task).await?;
+        let task = Task::for_all(&work, Fate::Removed(demand));
+        let removed = self
+            .remover
+            .remove_entries(inventory.entries(), task)
+            .await?;
         let left = inventory.without(&removed.gone);
         if !removed.waits.is_empty() {
             if !removed.gone.is_empty() {
                 // The inventory then lists only what is left, so the next step needs fewer requests.
-                let mut changed = work;
-                let digest = changed
-                    .status
-                    .as_ref()
-                    .and_then(|status| status.digest.clone());
-                let applied_resources = left.into_status();
-                changed.status = Some(AppliedWorkStatus {
-                    applied_resources,
-                    digest,
-                });
-                self.put_work_status(&changed).await?;
+                let digest = text_of(&work).map(str::to_owned);
+                self.works
+                    .put_status(&work, left.into_status(), digest)
+                    .await?;
             }
             let removal = Removal::Waiting {
                 for_what: removed.waits,
@@ -169,9 +133,9 @@ impl Member {
             let progress = removed.progress;
             return Ok(RemovalStep { removal, progress });
         }
-        self.writer.delete_work(&work, &left).await?;
+        self.connection.writer.delete_work(&work, &left).await?;
         if is_held {
-            self.let_go_of(name).await?;
+            remove_finalizer(&self.connection.writer, self.works, name).await?;
         }
         Ok(Removal::Done.into())
     }
@@ -184,11 +148,12 @@ impl Member {
             let is_there = kinds
                 .iter()
                 .any(|kind| kind.resource.kind == id.kind && kind.resource.group == id.group);
-            if !is_there && let Some(kind) = self.discovery.kind(&gvk_of(&id)).await? {
+            if !is_there && let Some(kind) = self.connection.discovery.kind(&gvk_of(&id)).await? {
                 kinds.push(kind);
             }
         }
-        self.watches
+        self.watchers
+            .placed
             .claim(work, &kinds.iter().collect::<Vec<_>>())
             .await;
         Ok(())

@@ -20,12 +20,16 @@ use windlass_render::manifest::{ManifestId, Problem, is_own};
 use windlass_render::revision::Record;
 use windlass_status::digest::Digest;
 
-use crate::member::{Member, gvk_of};
+use crate::client::connection::Connection;
+use crate::client::works::Works;
+use crate::removal::contents::contents_of;
 use crate::removal::demand::{Assessment, Demand};
-use crate::removal::hand_over::Bequest;
+use crate::removal::hand_over::{Bequest, HandOver};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{OWNER_KIND, as_json, finalizers, is_ours, release};
 use crate::rules::waves::{LAST, wave};
+use crate::watch::memory::Memory;
+use crate::watch::placed::Wake;
 
 /// How long to wait before the next look if no change is reported.
 const WAIT: Duration = Duration::from_secs(2);
@@ -110,6 +114,14 @@ pub(crate) struct Task<'a> {
     pub about: Digest,
 }
 
+impl<'a> Task<'a> {
+    /// The task for all objects of an AppliedWork.
+    pub fn for_all(work: &'a AppliedWork, fate: Fate<'a>) -> Self {
+        let about = Digest::of_bytes(b"removal");
+        Self { work, fate, about }
+    }
+}
+
 /// An object on the cluster that belongs to the AppliedWork.
 struct Found<'a> {
     object: Bequest<'a>,
@@ -161,12 +173,20 @@ impl Removed {
     }
 }
 
-impl Member {
+/// Carries out the verdicts about objects that a placement no longer wants.
+pub(crate) struct Remover<'a> {
+    pub connection: &'a Connection,
+    pub works: &'a Works,
+    pub memory: &'a Memory,
+    pub wake: &'a Wake,
+}
+
+impl Remover<'_> {
     /// Deletes, releases or hands over the objects of some entries.
     ///
     /// # Errors
     /// The cluster did not answer.
-    pub(crate) async fn remove_entries(
+    pub async fn remove_entries(
         &self,
         entries: &[AppliedResourceMeta],
         task: Task<'_>,
@@ -184,7 +204,7 @@ impl Member {
             let batch = worth_reading(batch, has_dependents, task.fate).await;
             let reads = batch.iter().map(|entry| self.find(entry, task).boxed());
             let (mut found, mut states) = (Vec::new(), Vec::new());
-            for (entry, read) in batch.iter().zip(self.all(reads.collect()).await) {
+            for (entry, read) in batch.iter().zip(self.connection.all(reads.collect()).await) {
                 let id = id_of(entry);
                 match read {
                     Ok(Ok(object)) => found.push(Found {
@@ -198,7 +218,7 @@ impl Member {
             }
             states.extend(self.settle_all(found, task).await);
             for (id, state) in states {
-                self.note_removed(&mut removed, task.work, id, state, task.about)?;
+                self.note_removed(&mut removed, id, state, task)?;
             }
             has_custom_resources |= number == LAST && !removed.waits.is_empty();
         }
@@ -210,10 +230,9 @@ impl Member {
     fn note_removed(
         &self,
         removed: &mut Removed,
-        work: &AppliedWork,
         id: ManifestId,
         state: Result<ObjectState, ApiError>,
-        about: Digest,
+        task: Task<'_>,
     ) -> Result<(), ApiError> {
         match state {
             Ok(ObjectState::Gone) => {
@@ -259,24 +278,25 @@ impl Member {
             }
             Err(error) if error.is_outage() => return Err(error),
             Err(error) => {
-                let problem = Problem {
-                    reason: ManifestReason::Failed,
-                    message: format!("{id} can't be deleted: {}", error.message()),
-                };
-                let wait = self.memory.failed(
-                    name_of(work),
-                    &id,
-                    about,
-                    &problem,
-                    None,
-                    clock::monotonic(),
-                );
+                let message = format!("{id} can't be deleted: {}", error.message());
+                let wait = self.back_off(&id, &message, task);
                 self.memory.is_stuck(&id, true, clock::monotonic());
-                removed.stuck.push((id, problem.message.clone()));
-                removed.wait(problem.message, Some(wait), Progress::Blocked);
+                removed.stuck.push((id, message.clone()));
+                removed.wait(message, Some(wait), Progress::Blocked);
             }
         }
         Ok(())
+    }
+
+    /// Records that an object can't be removed now. Returns the delay before the next attempt.
+    fn back_off(&self, id: &ManifestId, message: &str, task: Task<'_>) -> Duration {
+        let problem = Problem {
+            reason: ManifestReason::Failed,
+            message: message.to_owned(),
+        };
+        let (work, now) = (name_of(task.work), clock::monotonic());
+        self.memory
+            .failed(work, id, task.about, &problem, None, now)
     }
 
     /// The object of an entry, or its state if there is nothing to decide now.
@@ -296,14 +316,11 @@ impl Member {
                 Progress::Blocked,
             )));
         }
-        let Some(kind) = self.kind_of(entry, &id).await? else {
+        let Some(kind) = self.connection.kind_of(entry).await? else {
             return Ok(Err(ObjectState::Gone));
         };
-        let live = self
-            .writer
-            .get_dyn(&kind, id.namespace.as_deref(), &id.name)
-            .await?;
-        let is_work = |name: &str, uid: &str| self.is_work(name, uid);
+        let live = self.connection.writer.get_dyn(&kind, &id).await?;
+        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
         let live =
             live.filter(|live| is_ours(live, uid_of(task.work), entry.uid.as_deref(), is_work));
         Ok(live
@@ -327,7 +344,7 @@ impl Member {
             .iter()
             .enumerate()
             .map(|(at, found)| self.settle_one(found, assessments.get(at), task).boxed());
-        let steps = self.all(steps.collect()).await;
+        let steps = self.connection.all(steps.collect()).await;
         let mut states = Vec::new();
         let mut bequests: BTreeMap<ObjectKey, Vec<Bequest<'_>>> = BTreeMap::new();
         for (found, step) in found.into_iter().zip(steps) {
@@ -337,8 +354,14 @@ impl Member {
                 Err(error) => states.push((found.id, Err(error))),
             }
         }
+        let hand_over = HandOver {
+            connection: self.connection,
+            works: self.works,
+            memory: self.memory,
+            wake: self.wake,
+        };
         for ((heir, objects), demand) in bequests.iter().zip(task.fate.demand().iter().cycle()) {
-            let results = self.hand_over(task.work, (heir, *demand), objects).await;
+            let results = Box::pin(hand_over.run(task.work, (heir, *demand), objects)).await;
             let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
             for (object, result) in objects.iter().zip(results) {
                 let id = id_of(object.entry);
@@ -364,9 +387,8 @@ impl Member {
         let mut verdict = verdict_of(found, assessment, Contents::Unknown, task);
         if let (Verdict::Inspect, Some(demand)) = (&verdict, task.fate.demand()) {
             let goes_on = matches!(task.fate, Fate::Pruned(..));
-            let contents = self
-                .contents(id, live, (uid_of(task.work), goes_on))
-                .await?;
+            let contents =
+                contents_of(self.connection, id, live, (uid_of(task.work), goes_on)).await?;
             let again = demand.assess(std::slice::from_ref(id)).await;
             verdict = verdict_of(found, again.first(), contents, task);
         }
@@ -384,15 +406,9 @@ impl Member {
             }
             // No watch reports the end of these.
             Verdict::Hold(hold @ (Hold::Contents(_) | Hold::Placed(_) | Hold::Undecided(_))) => {
-                let problem = Problem {
-                    reason: ManifestReason::Failed,
-                    message: hold.explain(id),
-                };
-                let (name, now) = (name_of(task.work), clock::monotonic());
-                let wait = self
-                    .memory
-                    .failed(name, id, task.about, &problem, None, now);
-                ObjectState::Waits(problem.message, wait, Progress::Blocked)
+                let message = hold.explain(id);
+                let wait = self.back_off(id, &message, task);
+                ObjectState::Waits(message, wait, Progress::Blocked)
             }
             Verdict::Hold(hold) => ObjectState::Held(hold),
             _ => ObjectState::Waits(format!("a decision about {id}"), WAIT, Progress::Blocked),
@@ -406,17 +422,12 @@ impl Member {
         task: Task<'_>,
     ) -> Result<ObjectState, ApiError> {
         let (id, kind, live) = (permit.id(), &object.kind, &object.live);
-        self.writer.delete(kind, permit).await?;
+        let writer = &self.connection.writer;
+        writer.delete(kind, permit).await?;
         task.fate.demand().inspect(|demand| demand.deleted(permit));
         // An object without finalizers or content is deleted when the server answers.
         let lingers = !live.finalizers().is_empty() || is_container(id) || id.kind == "Pod";
-        if lingers
-            && self
-                .writer
-                .get_dyn(kind, id.namespace.as_deref(), &id.name)
-                .await?
-                .is_some()
-        {
+        if lingers && writer.get_dyn(kind, id).await?.is_some() {
             return Ok(ObjectState::Deleting(finalizers(live)));
         }
         Ok(ObjectState::Gone)
@@ -440,7 +451,7 @@ impl Member {
             let changed = false;
             return Ok(ObjectState::Kept { uid, changed });
         }
-        match self.writer.replace_dyn(kind, &live).await {
+        match self.connection.writer.replace_dyn(kind, &live).await {
             Ok(_) => Ok(ObjectState::Kept { uid, changed: true }),
             Err(ApiError::NotFound(_)) => Ok(ObjectState::Gone),
             // Somebody else has changed the object. The next step reads it again.
@@ -450,27 +461,6 @@ impl Member {
                 Progress::Routine,
             )),
             Err(error) => Err(error),
-        }
-    }
-
-    /// The API resource of an entry's kind. An earlier answer of the server is enough, and safer than a new request:
-    /// if the server of a kind is down for a while, the kind still exists.
-    pub(crate) async fn kind_of(
-        &self,
-        entry: &AppliedResourceMeta,
-        id: &ManifestId,
-    ) -> Result<Option<ApiResource>, ApiError> {
-        match entry
-            .resource
-            .as_deref()
-            .filter(|plural| !plural.is_empty())
-        {
-            Some(plural) => Ok(Some(ApiResource::from_gvk_with_plural(&gvk_of(id), plural))),
-            None => Ok(self
-                .discovery
-                .kind(&gvk_of(id))
-                .await?
-                .map(|known| known.resource)),
         }
     }
 }

@@ -87,7 +87,7 @@ fn replace_atomic(schema: Schema<'_>, merged: &mut Value, desired: &Value) {
 /// The differences between two [`comparable`] versions: at most [`LIMIT`], and without values of Secrets.
 #[must_use]
 pub fn between(id: &ManifestId, hub: &Value, member: &Value) -> FieldDiffs {
-    let mut walk = Walk {
+    let mut walk = Differ {
         id,
         found: FieldDiffs::default(),
     };
@@ -95,12 +95,12 @@ pub fn between(id: &ManifestId, hub: &Value, member: &Value) -> FieldDiffs {
     walk.found
 }
 
-struct Walk<'a> {
+struct Differ<'a> {
     id: &'a ManifestId,
     found: FieldDiffs,
 }
 
-impl Walk<'_> {
+impl Differ<'_> {
     fn value(&mut self, path: &str, hub: &Value, member: &Value, is_amount: bool) {
         match (hub, member) {
             _ if same_scalar(hub, member, is_amount) => {}

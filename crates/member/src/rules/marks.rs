@@ -53,6 +53,11 @@ pub fn owner_reference(work: &AppliedWork) -> Value {
     })
 }
 
+/// The step of a JSON patch that fails if the object has changed since it was read.
+pub(crate) fn test_unchanged(live: &DynamicObject) -> Value {
+    json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version})
+}
+
 /// The patch that makes one AppliedWork the owner of an object in place of another.
 pub(crate) fn with_owner(
     live: &DynamicObject,
@@ -72,7 +77,7 @@ pub(crate) fn with_owner(
         "add"
     };
     serde_json::from_value(json!([
-        {"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version},
+        test_unchanged(live),
         {"op": op, "path": "/metadata/ownerReferences", "value": next},
     ]))
     .ok()

@@ -21,7 +21,7 @@ use windlass_api::labels;
 use windlass_status::managed_fields::lookup;
 pub use windlass_status::managed_fields::{Fields, unite, without};
 
-use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation};
+use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, test_unchanged};
 
 /// The patch that prepares an object for an apply: it moves the ownership of fields, and removes owners that no
 /// longer exist. None if there is nothing to do. `live` has its managedFields.
@@ -191,11 +191,7 @@ fn patch(live: &DynamicObject, mut steps: Vec<Value>) -> Option<json_patch::Patc
     if steps.is_empty() {
         return None;
     }
-    let version = &live.metadata.resource_version;
-    steps.insert(
-        0,
-        json!({"op": "test", "path": "/metadata/resourceVersion", "value": version}),
-    );
+    steps.insert(0, test_unchanged(live));
     serde_json::from_value(Value::Array(steps)).ok()
 }
 

@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::cause::{Diagnoses, Workload};
+use windlass_render::cause::Diagnoses;
 
-use self::schedule::{Schedule, Seen};
-use crate::pass::item::Item;
+use self::schedule::Schedule;
+pub(crate) use self::schedule::Seen;
 use crate::watch::placed::{AT_ONCE, Wake};
 
 /// See the module.
@@ -44,15 +44,7 @@ impl Causes {
     }
 
     /// Records the workloads of a Work after a pass.
-    pub fn note(self: &Arc<Self>, work: &str, items: &[Item<'_>]) {
-        let seen = items.iter().filter_map(|item| {
-            Some(Seen {
-                workload: Workload::of(item.id(), item.applied_object()?.as_ref())?,
-                id: item.id().clone(),
-                is_applied_now: item.applied,
-            })
-        });
-        let seen = seen.collect();
+    pub fn note(self: &Arc<Self>, work: &str, seen: Vec<Seen>) {
         let mut state = self.state.lock();
         let again = state.schedule.note(work, seen, clock::monotonic());
         if state.task.is_some() {

@@ -4,3 +4,4 @@ pub(crate) mod causes;
 pub mod memory;
 pub mod placed;
 pub(crate) mod unmarked;
+pub(crate) mod watchers;

@@ -29,7 +29,7 @@ const CALM: Duration = Duration::from_secs(60);
 const RENEWAL: Duration = Duration::from_secs(600);
 
 /// A workload after a pass.
-pub(super) struct Seen {
+pub(crate) struct Seen {
     pub id: ManifestId,
     pub workload: Workload,
     pub is_applied_now: bool,

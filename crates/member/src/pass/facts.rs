@@ -1,0 +1,85 @@
+//! The state that all manifests of a pass share.
+
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_api::placement::ApplyStrategyType;
+use windlass_api::work::AppliedWork;
+use windlass_render::deletion::Cause;
+use windlass_render::revision::{Record, Revision, text_of};
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+
+use crate::pass::outcome::Desired;
+use crate::removal::demand::{Alone, Demand};
+use crate::rules::inventory::{Inventory, inventory_of};
+
+pub(crate) struct Facts {
+    pub work: AppliedWork,
+    pub work_uid: String,
+    pub inventory: Inventory,
+    pub apply: EffectiveApply,
+    pub digest: Digest,
+    /// The version to deliver, if the caller tracks versions.
+    pub revision: Option<Revision>,
+    /// The existing objects were not placed by this placement.
+    pub is_taken: bool,
+    /// What all placements want on the cluster.
+    pub demand: Arc<dyn Demand>,
+}
+
+impl Facts {
+    pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
+        Self {
+            work_uid: work.uid().unwrap_or_default(),
+            inventory: inventory_of(&work),
+            work,
+            apply: EffectiveApply::of(Some(&desired.strategy)),
+            digest: desired.digest,
+            revision,
+            is_taken: false,
+            demand: Alone::demand(
+                &desired.parent.placement,
+                Cause::Removed,
+                desired.is_protected,
+            ),
+        }
+    }
+
+    /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
+    /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
+    /// would not detect that the cluster has a later version.
+    pub fn record(&self) -> String {
+        let text = text_of(&self.work).unwrap_or_default();
+        let digest = self.digest.to_string();
+        let known = Record::parse(text);
+        let is_recorded = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
+        match &self.revision {
+            None => digest,
+            Some(_) if !self.is_taken && is_recorded => text.to_owned(),
+            Some(revision) => Record::new(Some(self.digest), revision).to_string(),
+        }
+    }
+
+    /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
+    /// earlier version.
+    pub fn begun(&self) -> Option<String> {
+        let Some(revision) = &self.revision else {
+            return text_of(&self.work).map(str::to_owned);
+        };
+        let mut record = Record::new(None, revision);
+        record.is_taking = self.is_taken;
+        Some(record.to_string())
+    }
+
+    /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
+    /// manifest, like a forced apply.
+    pub fn takes_fields(&self) -> bool {
+        self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
+    }
+
+    /// Name of the AppliedWork. Failures are stored under it.
+    pub fn work_name(&self) -> &str {
+        self.work.metadata.name.as_deref().unwrap_or_default()
+    }
+}

@@ -1,0 +1,95 @@
+//! Makes sure that a change on the cluster causes another pass: by a watch, or else by polling.
+
+use std::time::Duration;
+
+use windlass_cluster::discovery::KnownKind;
+use windlass_render::availability::Availability;
+use windlass_render::cause::Workload;
+
+use crate::pass::facts::Facts;
+use crate::pass::item::{COMPARE_INTERVAL, Item, WAIT};
+use crate::pass::outcome::Desired;
+use crate::watch::causes::Seen;
+use crate::watch::placed::Watches;
+use crate::watch::unmarked::{Coverage, Read};
+use crate::watch::watchers::Watchers;
+
+/// How often to check for a kind that is not available and can't be watched.
+const POLL: Duration = Duration::from_secs(5);
+
+/// Watches the kinds of the items from now on.
+pub(crate) async fn watch_kinds(watches: &Watches, desired: &Desired, items: &[Item<'_>]) {
+    watches.mirror(&desired.work_name, desired.mirror);
+    let kinds: Vec<&KnownKind> = items.iter().filter_map(|item| item.kind.as_ref()).collect();
+    watches.claim(&desired.work_name, &kinds).await;
+}
+
+/// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.
+pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [Item<'_>]) {
+    for item in items.iter_mut().filter(|item| item.retry.is_none()) {
+        let waits = matches!(
+            item.outcome().available,
+            Some(Availability::NotYet(_) | Availability::Failed(_))
+        );
+        if waits
+            && item
+                .kind
+                .as_ref()
+                .is_some_and(|kind| !watchers.placed.is_watched(kind))
+        {
+            item.retry = Some(POLL);
+        }
+    }
+    let seen = items.iter().filter_map(|item| {
+        Some(Seen {
+            workload: Workload::of(item.id(), item.applied_object()?.as_ref())?,
+            id: item.id().clone(),
+            is_applied_now: item.applied,
+        })
+    });
+    watchers.causes.note(work, seen.collect());
+}
+
+/// Remembers the comparisons of a pass, and watches its unmarked objects. Returns when to look again if that is
+/// not enough.
+pub(crate) async fn follow(
+    watchers: &Watchers,
+    items: &[Item<'_>],
+    facts: &Facts,
+) -> Option<Duration> {
+    let comparisons = items.iter().filter_map(|item| {
+        item.comparison
+            .clone()
+            .map(|found| (item.id().clone(), found))
+    });
+    watchers
+        .memory
+        .set_comparisons(facts.work_name(), comparisons.collect());
+    let unmarked = items.iter().filter(|item| item.is_unmarked);
+    let reads: Vec<_> = unmarked
+        .filter_map(|item| {
+            Some(Read {
+                kind: item.kind.as_ref()?,
+                id: item.id(),
+                live: item.live.as_deref(),
+            })
+        })
+        .collect();
+    let is_unwatched = |item: &Item<'_>| {
+        let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
+        reports_drift
+            && item
+                .kind
+                .as_ref()
+                .is_some_and(|kind| !watchers.placed.is_watched(kind))
+    };
+    match watchers
+        .unmarked
+        .follow(facts.work_name(), facts.digest, &reads)
+        .await
+    {
+        Coverage::Complete => items.iter().any(is_unwatched).then_some(COMPARE_INTERVAL),
+        Coverage::Unwatched => Some(COMPARE_INTERVAL),
+        Coverage::Raced => Some(WAIT),
+    }
+}

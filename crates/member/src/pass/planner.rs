@@ -1,0 +1,472 @@
+//! Decides what each manifest needs, from what is known about its object. This sends no request.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::labels;
+use windlass_api::placement::ComparisonOption::FullComparison;
+use windlass_api::placement::WhenToTakeOver;
+use windlass_api::work::Origin;
+use windlass_cluster::{ApiError, clock};
+use windlass_render::differences::DiffKind;
+use windlass_status::defaults::EffectiveApply;
+
+use crate::client::works::Works;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Basis, Item, Todo};
+use crate::rules::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
+use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
+use crate::rules::jobs::JobState;
+use crate::rules::marks::{
+    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_label, is_going, is_ours,
+    is_owned_by, prepared,
+};
+use crate::rules::ownership::{migration, takeover_fields_except};
+use crate::rules::schema::counts_generations;
+use crate::rules::subset::{first_difference, lists_differ, metadata_difference};
+use crate::rules::takeover;
+use crate::watch::memory::Memory;
+use crate::watch::placed::Watches;
+
+/// How often in a row a change by somebody else is reverted before it is reported as a problem.
+const PATIENT_FOR: u32 = 3;
+
+/// Sets the [`Todo`] of the items of one pass.
+pub(crate) struct Planner<'a> {
+    pub works: &'a Works,
+    pub watches: &'a Watches,
+    pub memory: &'a Memory,
+    pub facts: &'a Facts,
+}
+
+impl Planner<'_> {
+    /// Decides from the caches alone, or marks the item for a read.
+    pub fn decide_cached(&self, item: &mut Item<'_>) {
+        let Some(kind) = item.kind.as_ref() else {
+            return;
+        };
+        item.live = self.watches.get(kind, &item.manifest.id);
+        item.ignored.is_scaled = self.memory.is_scaled(item.id());
+        let now = clock::monotonic();
+        let held = self
+            .memory
+            .held(self.facts.work_name(), item.id(), self.facts.digest, now);
+        // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
+        // must change and it matters who owns its fields.
+        let is_handed_over = self
+            .facts
+            .inventory
+            .get(item.id())
+            .is_some_and(|entry| entry.ordinal == HANDED_OVER);
+        let needs_managers =
+            is_handed_over || shares_fields(item, self.facts) || item.needs_managers();
+        if let Some(live) = item.live.clone()
+            && is_owned_by(&live, &self.facts.work_uid)
+            && !is_going(&live)
+            && self.facts.inventory.get(item.id()).is_some()
+            && (held.is_none() && !needs_managers || self.is_clean(item, &live))
+        {
+            self.check(item, &live, Existing::ours(Basis::default(), self.facts));
+        } else if let Some((problem, left)) = held {
+            item.stop(problem.reason, problem.message, Some(left));
+        } else if !self.shares(item) {
+            item.todo = Todo::Read;
+        }
+    }
+
+    /// Whether the item is a Namespace that another placement owns. Then nothing is applied.
+    fn shares(&self, item: &mut Item<'_>) -> bool {
+        let Some(live) = item.live.as_deref().filter(|_| item.is_namespace()) else {
+            return false;
+        };
+        let dead = self.dead_owners(live);
+        item.is_shared = !is_going(live)
+            && !is_owned_by(live, &self.facts.work_uid)
+            && takeover::ownership(live, &dead) == Ownership::Rivals;
+        if item.is_shared {
+            item.todo = Todo::Nothing;
+            self.memory
+                .note_sharer(&item.id().name, self.facts.work_name());
+        }
+        item.is_shared
+    }
+
+    /// Decides what an existing object needs, after a comparison if the apply strategy depends on one.
+    fn check(&self, item: &mut Item<'_>, live: &Arc<DynamicObject>, existing: Existing) {
+        item.live = Some(Arc::clone(live));
+        let is_ours = existing.is_ours();
+        let has_ended =
+            JobState::of(item.id(), live).is_some_and(|state| state != JobState::Unfinished);
+        if is_ours && has_ended && is_going(live) && has_hash_of(live, item.manifest) {
+            item.todo = Todo::Nothing;
+            return;
+        }
+        let if_changed = existing.action(live, || Content::Changed);
+        item.is_conditional = match if_changed {
+            Action::Restore => {
+                self.facts.apply.keeps_drift() && item.was_applied_to(live, self.facts)
+            }
+            action => action == Action::Refuse(Refusal::Differs),
+        };
+        // Only the server knows whether an apply would remove what others have added to a list.
+        let is_doubtful = || {
+            if_changed == Action::Restore
+                && has_hash_of(live, item.manifest)
+                && first_difference(&item.manifest_for(live), live).is_none()
+        };
+        let is_clean = is_ours && self.is_clean(item, live);
+        if item.comparison.is_none() && !is_clean && (item.is_conditional || is_doubtful()) {
+            item.todo = Todo::Compare;
+        } else if is_ours && item.is_conditional && item.differences().is_some() {
+            item.todo = Todo::KeepDrift(existing.basis.note);
+            item.listed_as = Some(DiffKind::Drift);
+            item.is_unmarked = !has_label(live) || !is_owned_by(live, &self.facts.work_uid);
+        } else {
+            self.needs(item, live, existing, is_clean);
+        }
+    }
+
+    /// Decides what an existing object needs: nothing if it is up to date.
+    fn needs(
+        &self,
+        item: &mut Item<'_>,
+        live: &Arc<DynamicObject>,
+        existing: Existing,
+        is_clean: bool,
+    ) {
+        let basis = &existing.basis;
+        let content = || {
+            if !existing.is_ours() {
+                item.differences()
+                    .map_or(Content::Equal, |_| Content::Changed)
+            } else if is_clean && basis.note.is_none() && basis.migration.is_none() {
+                Content::Equal
+            } else if has_hash_of(live, item.manifest) {
+                Content::Changed
+            } else {
+                Content::Outdated
+            }
+        };
+        match existing.action(live, content) {
+            Action::Keep => {
+                item.todo = Todo::Nothing;
+                if item.needs_managers()
+                    || item.comparison.is_some() && self.facts.apply.comparison == FullComparison
+                {
+                    // The next pass need not read the managed fields, or send the dry run, again.
+                    let (state, now) = (item.state_of(live), clock::monotonic());
+                    self.memory
+                        .applied(self.facts.work_name(), item.id(), state, false, now);
+                }
+            }
+            Action::Wait => item.wait(format!(
+                "it is being deleted on the cluster{}; it will be recreated",
+                finalizers(live)
+            )),
+            Action::Refuse(why) => self.refuse(item, live, why, &existing),
+            action => {
+                let put_back = action == Action::Restore;
+                let basis = existing.basis;
+                self.apply_with_backoff(item, Basis { put_back, ..basis });
+            }
+        }
+    }
+
+    /// Decides again about an object that was to be applied, because more fields are left to the cluster.
+    pub fn decide_again(&self, item: &mut Item<'_>) {
+        let todo = std::mem::replace(&mut item.todo, Todo::Nothing);
+        if let (Todo::Apply(basis), Some(live)) = (todo, item.live.clone()) {
+            let existing = Existing::ours(basis, self.facts);
+            self.needs(item, &live, existing, self.is_clean(item, &live));
+        }
+    }
+
+    /// Reverts changes that somebody repeats, but at longer and longer intervals.
+    fn apply_with_backoff(&self, item: &mut Item<'_>, basis: Basis) {
+        let rest = basis
+            .put_back
+            .then(|| self.memory.revert_backoff(item.id(), clock::monotonic()))
+            .flatten();
+        let Some((left, count)) = rest else {
+            item.todo = Todo::Apply(basis);
+            return;
+        };
+        item.todo = Todo::Nothing;
+        item.retry = Some(left);
+        if count >= PATIENT_FOR || item.live.is_none() {
+            let what = match item
+                .live
+                .as_deref()
+                .and_then(|live| first_difference(&item.manifest_for(live), live))
+            {
+                Some(path) => format!("somebody keeps changing {path}"),
+                None if item.live.is_some() => "somebody keeps changing it".to_owned(),
+                None => "somebody keeps deleting it".to_owned(),
+            };
+            let advice = match item.live {
+                Some(_) => "; to leave a field to the cluster, add it to ignoreDifferences",
+                None => "",
+            };
+            let message = format!(
+                "{what} on the cluster; the hub restores it at increasing intervals{advice}"
+            );
+            item.stop(ManifestReason::ManifestApplyFailed, message, Some(left));
+        }
+    }
+
+    /// Whether an object of this placement needs no request.
+    fn is_clean(&self, item: &Item<'_>, live: &DynamicObject) -> bool {
+        let manifest = &*item.manifest_for(live);
+        if !has_hash_of(live, manifest) || !has_label(live) {
+            return false;
+        }
+        let is_equal = match &item.comparison {
+            Some(found) => found.fields.is_empty(),
+            None => {
+                first_difference(manifest, live).is_none()
+                    && !lists_differ(&manifest.object, &live.data)
+            }
+        };
+        if is_equal || self.memory.is_clean(&manifest.id, &item.state_of(live)) {
+            return true;
+        }
+        // The server may write a value in another form than the manifest. If the generation is still that of the last
+        // apply, the spec has not changed since then. Labels and annotations don't affect the generation.
+        self.facts.inventory.get(&manifest.id).is_some_and(|entry| {
+            let digest = entry
+                .digest
+                .as_deref()
+                .and_then(|record| record.rsplit('/').next());
+            counts_generations(&manifest.id.kind)
+                && live
+                    .metadata
+                    .generation
+                    .is_some_and(|generation| generation > 0)
+                && entry.generation == live.metadata.generation
+                && entry.uid == live.metadata.uid
+                && digest.is_some_and(|digest| item.digest().is(digest))
+                && metadata_difference(manifest, live).is_none()
+        })
+    }
+
+    /// What an object needs after it was read.
+    pub fn decide(&self, item: &mut Item<'_>, found: Result<Option<DynamicObject>, ApiError>) {
+        let live = match found {
+            Err(error) => {
+                let message = error.message().to_owned();
+                let reason = ManifestReason::FailedToFindObjInMemberCluster;
+                item.fail(self.memory, self.facts, reason, &error, message);
+                return;
+            }
+            Ok(None) => return self.decide_absent(item),
+            Ok(Some(live)) => Arc::new(live),
+        };
+        item.live = Some(Arc::clone(&live));
+        if !self.shares(item) {
+            self.decide_existing(item, &live);
+        }
+    }
+
+    /// What an object needs that exists and is not shared.
+    pub fn decide_existing(&self, item: &mut Item<'_>, live: &Arc<DynamicObject>) {
+        self.check(item, live, self.existing(item, live));
+    }
+
+    /// Who owns an object, and what an apply of it starts from.
+    fn existing(&self, item: &Item<'_>, live: &DynamicObject) -> Existing {
+        let entry = self.facts.inventory.get(item.id());
+        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
+        let noted = entry.and_then(|entry| entry.uid.as_deref());
+        if !is_ours(live, &self.facts.work_uid, noted, is_work) {
+            return self.foreign(item, live);
+        }
+        let takes_fields = shares_fields(item, self.facts);
+        let basis = own(item, live, &BTreeSet::new(), self.facts, takes_fields);
+        if is_owned_by(live, &self.facts.work_uid) {
+            let note = entry.is_none().then_some(Origin::Created);
+            return Existing::ours(Basis { note, ..basis }, self.facts);
+        }
+        // Somebody removed its owner reference, but it is the object that was applied.
+        let basis = Basis {
+            disowned: true,
+            ..basis
+        };
+        Existing {
+            ownership: Ownership::Unmarked,
+            ..Existing::ours(basis, self.facts)
+        }
+    }
+
+    fn foreign(&self, item: &Item<'_>, live: &DynamicObject) -> Existing {
+        let dead = self.dead_owners(live);
+        let mut apply = self.facts.apply;
+        let mut origin = Origin::Adopted;
+        // The placement created the object, and left it here: the cluster left the fleet, or the object had to stay.
+        let creator = annotation(live, labels::CREATED_BY);
+        let placement = self
+            .facts
+            .revision
+            .as_ref()
+            .map(|revision| &*revision.placement_uid);
+        if creator.is_some() && creator == placement {
+            (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, Origin::Created);
+        }
+        Existing {
+            ownership: takeover::ownership(live, &dead),
+            apply,
+            basis: Basis {
+                note: Some(origin),
+                ..own(item, live, &dead, self.facts, self.facts.takes_fields())
+            },
+            dead,
+        }
+    }
+
+    fn dead_owners(&self, live: &DynamicObject) -> BTreeSet<String> {
+        takeover::dead_owners(live, |name, uid| self.works.may_have_uid(name, uid))
+    }
+
+    /// How a missing Job has ended, if it must not run again.
+    pub fn deleted_job(&self, item: &Item<'_>) -> Option<JobState> {
+        let entry = self.facts.inventory.get(item.id())?;
+        let recorded = JobState::recorded(entry, item.manifest)?;
+        let seen = self.memory.deleted_job(item.id(), entry.uid.as_deref()?);
+        Some(seen.unwrap_or(recorded)).filter(|state| *state != JobState::Unfinished)
+    }
+
+    fn decide_absent(&self, item: &mut Item<'_>) {
+        item.live = None;
+        item.deleted_job = self.deleted_job(item);
+        if item.deleted_job.is_some() {
+            item.todo = Todo::Nothing;
+            return;
+        }
+        let entry = self.facts.inventory.get(item.id());
+        // The object existed before with its applied content, so somebody has deleted it.
+        let was_there =
+            entry.is_some_and(|entry| entry.uid.is_some() && item.is_recorded_in(entry));
+        let found = if was_there {
+            Found::Deleted
+        } else {
+            Found::Nothing
+        };
+        let policy = DesiredState::Present(takeover::policy(self.facts.apply));
+        let put_back = decide(found, policy, || Content::Equal) == Action::Restore;
+        let note = origin_of_absent(entry);
+        self.apply_with_backoff(
+            item,
+            Basis {
+                absent: true,
+                note,
+                put_back,
+                ..Basis::default()
+            },
+        );
+    }
+
+    /// Reports an object that must not be taken over.
+    fn refuse(&self, item: &mut Item<'_>, live: &DynamicObject, why: Refusal, existing: &Existing) {
+        let paths = item
+            .differences()
+            .map(|fields| fields.summary())
+            .unwrap_or_default();
+        let problem = takeover::problem(
+            why,
+            (item.id(), &paths),
+            live,
+            &existing.dead,
+            existing.apply,
+        );
+        if existing.ownership != Ownership::Rivals {
+            item.listed_as = Some(DiffKind::Diff);
+            item.is_unmarked = true;
+            return item.stop(problem.reason, problem.message, None);
+        }
+        // The other AppliedWork may be deleted without a change of the object.
+        let now = clock::monotonic();
+        let wait = self.memory.failed(
+            self.facts.work_name(),
+            item.id(),
+            self.facts.digest,
+            &problem,
+            None,
+            now,
+        );
+        item.stop(problem.reason, problem.message, Some(wait));
+    }
+}
+
+/// What is known of an object that exists.
+struct Existing {
+    ownership: Ownership,
+    /// How the placement wants it applied.
+    apply: EffectiveApply,
+    /// What an apply of it starts from.
+    basis: Basis,
+    /// Its owners that don't exist any more.
+    dead: BTreeSet<String>,
+}
+
+impl Existing {
+    /// One that the AppliedWork owns.
+    fn ours(basis: Basis, facts: &Facts) -> Self {
+        Self {
+            ownership: Ownership::Ours,
+            apply: facts.apply,
+            basis,
+            dead: BTreeSet::new(),
+        }
+    }
+
+    fn action(&self, live: &DynamicObject, content: impl FnOnce() -> Content) -> Action {
+        let found = Found::Object {
+            ownership: self.ownership,
+            is_going: is_going(live),
+        };
+        decide(
+            found,
+            DesiredState::Present(takeover::policy(self.apply)),
+            content,
+        )
+    }
+
+    fn is_ours(&self) -> bool {
+        matches!(self.ownership, Ownership::Ours | Ownership::Unmarked)
+    }
+}
+
+/// Whether other field managers may still own fields of an object that was taken over.
+fn shares_fields(item: &Item<'_>, facts: &Facts) -> bool {
+    facts.takes_fields()
+        && facts.inventory.get(item.id()).is_some_and(|entry| {
+            entry.origin == Some(Origin::Adopted) && entry.manages_fields != Some(true)
+        })
+}
+
+/// The starting point of an apply that makes the AppliedWork the owner of an object. `takes_fields`: the hub also
+/// takes over the manifest's fields, regardless of their owner.
+fn own(
+    item: &Item<'_>,
+    live: &DynamicObject,
+    dead_owners: &BTreeSet<String>,
+    facts: &Facts,
+    takes_fields: bool,
+) -> Basis {
+    let sent = prepared(&item.manifest_for(live), &facts.work).filter(|_| takes_fields);
+    Basis {
+        migration: match &sent {
+            Some(sent) => takeover_fields_except(
+                live,
+                FIELD_MANAGER,
+                dead_owners,
+                &as_json(sent),
+                &item.ignored.managers,
+            ),
+            None => migration(live, FIELD_MANAGER, dead_owners),
+        },
+        takes_fields,
+        ..Basis::default()
+    }
+}

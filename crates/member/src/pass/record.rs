@@ -1,0 +1,167 @@
+//! Keeps the AppliedWork up to date before and after the writes of a pass.
+
+use kube::ResourceExt;
+use windlass_api::work::{AppliedResourceMeta, Origin};
+use windlass_cluster::ApiError;
+use windlass_render::revision::text_of;
+use windlass_status::defaults::EffectiveApply;
+
+use crate::client::works::Works;
+use crate::pass::facts::Facts;
+use crate::pass::item::{Item, Todo};
+use crate::rules::inventory::HANDED_OVER;
+use crate::rules::jobs::JobState;
+
+/// If somebody deletes an AppliedWork and keeps its objects, the cluster removes their owner references. The hub
+/// may see that before the deletion. If it restored the owner references then, the cluster would delete the
+/// objects with the AppliedWork. Likewise, after a restore of the cluster, the hub may see that objects are missing
+/// before it sees that their AppliedWork is. An object that must be recorded first needs no check: that write fails.
+pub(crate) async fn rule_out_deletion(
+    works: &Works,
+    items: &[Item<'_>],
+    facts: &Facts,
+) -> Result<(), ApiError> {
+    let gets_owner_again = |item: &Item<'_>| match &item.todo {
+        Todo::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
+        _ => false,
+    };
+    if !items.iter().any(gets_owner_again) {
+        return Ok(());
+    }
+    let work = works.read(facts.work_name()).await?;
+    let is_there = work.is_some_and(|work| {
+        work.uid().as_ref() == Some(&facts.work_uid) && work.metadata.deletion_timestamp.is_none()
+    });
+    match is_there {
+        true => Ok(()),
+        false => Err(ApiError::Conflict(format!(
+            "AppliedWork {} is being deleted",
+            facts.work_name()
+        ))),
+    }
+}
+
+/// Records what is about to be applied, so that a crash leaves no unknown objects.
+pub(crate) async fn write_ahead(
+    works: &Works,
+    items: &[Item<'_>],
+    facts: &mut Facts,
+) -> Result<(), ApiError> {
+    let mut any = false;
+    for item in items {
+        let note = match &item.todo {
+            Todo::Apply(basis) => basis.note,
+            Todo::KeepDrift(note) => *note,
+            Todo::Nothing | Todo::Read | Todo::Compare => continue,
+        };
+        if let (Some(origin), Some(kind)) = (note, &item.kind) {
+            any |= facts
+                .inventory
+                .record(item.ordinal, item.id(), &kind.resource.plural, origin);
+        }
+        let Some(entry) = facts.inventory.get_mut(item.id()) else {
+            continue;
+        };
+        // After a crash, the old digest would make the hub's own change look like drift, or a Job that was never
+        // created look finished.
+        let misleads = match &item.live {
+            Some(_) => facts.apply.keeps_drift() && !item.is_conditional,
+            None => JobState::recorded(entry, item.manifest).is_some(),
+        };
+        any |= misleads && entry.digest.take().is_some();
+    }
+    if any {
+        let entries = facts.inventory.clone().into_status();
+        facts.work = works
+            .put_status(&facts.work, entries, facts.begun())
+            .await?;
+    }
+    Ok(())
+}
+
+/// Records what was applied, if that has changed.
+pub(crate) async fn record_result(
+    works: &Works,
+    items: &[Item<'_>],
+    facts: &mut Facts,
+) -> Result<(), ApiError> {
+    for item in items
+        .iter()
+        .filter(|item| item.problem.is_none() && !item.is_shared)
+    {
+        if let Some(entry) = facts.inventory.get_mut(item.id()) {
+            update_entry(entry, item, facts.apply);
+        }
+    }
+    let previous = facts.work.status.clone().unwrap_or_default();
+    // Otherwise objects that must be released would be deleted once the cluster's version counts as that of this
+    // placement.
+    let is_released = || {
+        let surplus = facts.inventory.surplus(items.iter().map(Item::id));
+        !facts.is_taken || surplus.is_empty()
+    };
+    let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
+    let is_same =
+        facts.inventory.entries() == previous.applied_resources.as_deref().unwrap_or_default();
+    let digest = match (complete, is_same) {
+        (true, _) => Some(facts.record()),
+        (false, true) => previous.digest.clone(),
+        (false, false) => facts.begun(),
+    };
+    if !is_same || digest != previous.digest {
+        let entries = facts.inventory.clone().into_status();
+        works.put_status(&facts.work, entries, digest).await?;
+    }
+    Ok(())
+}
+
+/// Records the result of an item without a problem.
+fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: EffectiveApply) {
+    let live = item.live.as_deref();
+    let job = live.map_or(item.deleted_job, |live| JobState::of(item.id(), live));
+    let job = job.map(|state| state.record(item.manifest));
+    let Some(live) = live else {
+        entry.digest = job.or(entry.digest.take());
+        return;
+    };
+    let digest = job.or_else(|| Some(item.record(apply)));
+    let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
+    let source = item.manifest.source.as_ref();
+    let source = source.map(|source| source.uid.clone());
+    // After a restore, the hub's object has another UID and the same content. A later change must not look like a
+    // replacement.
+    let is_known = is_known
+        && entry.ordinal != HANDED_OVER
+        && (entry.source_uid.is_none() || entry.source_uid == source);
+    // Others may change fields that the manifest does not set, which also changes the generation. That does not concern
+    // this placement.
+    if is_known && (!item.applied || entry.generation == live.metadata.generation) {
+        return;
+    }
+    if item.met {
+        entry.origin = Some(Origin::Adopted);
+    }
+    if item.took_fields {
+        entry.manages_fields = Some(true);
+    }
+    entry.source_uid = source;
+    entry.uid.clone_from(&live.metadata.uid);
+    entry.version = Some(item.id().version.clone());
+    entry.digest = digest;
+    // The recorded generation proves that an object matches its manifest.
+    let matches = item.differences().is_none() && item.retry.is_none();
+    entry.generation = live.metadata.generation.filter(|_| matches);
+    entry.ordinal = i32::try_from(item.ordinal).unwrap_or(i32::MAX);
+}
+
+/// Whether something will be written on the cluster.
+pub(crate) fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
+    let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
+    let is_complete = items.iter().all(|item| item.problem.is_none());
+    items.iter().any(applies)
+        || is_complete && text_of(&facts.work) != Some(&facts.record())
+        || !facts
+            .inventory
+            .surplus(items.iter().map(Item::id))
+            .is_empty()
+}
