@@ -142,14 +142,12 @@ impl Member {
 
     /// Does what is missing. This is level-triggered: call it whenever something may have changed.
     pub async fn deliver(&self, desired: &Desired) -> Outcome {
-        match self.pass(desired, None, None).run().await {
-            Ok(outcome) => outcome,
-            // Without a comparison, no version can be unknown.
-            Err(Kept { record, .. }) => Outcome {
-                unsupported: Some(format!("the cluster runs an unknown version: {record}")),
-                ..Outcome::default()
-            },
-        }
+        let result = self.pass(desired, None, None).run().await;
+        // Without a comparison, no version can be unknown.
+        result.unwrap_or_else(|Kept { record, .. }| {
+            let why = format!("the cluster runs an unknown version: {record}");
+            Outcome::unsupported(why, None)
+        })
     }
 
     /// As [`Self::deliver`], unless the cluster runs a version of the placement that the caller does not know.

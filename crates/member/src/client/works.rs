@@ -1,7 +1,6 @@
 //! The AppliedWorks on the cluster: a cache that includes the engine's own writes, and one lock per name.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use dashmap::DashMap;
 use kube::runtime::watcher;
@@ -15,10 +14,7 @@ use windlass_render::parent::{Parent, Rival, whose};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::marks::state_of_meta;
-use crate::watch::placed::{AT_ONCE, Wake};
-
-/// How long to wait for the first list of AppliedWorks before reading a single one.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
+use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
 
 pub(crate) struct Works {
     writer: MemberWriter,

@@ -34,11 +34,8 @@ use crate::watch::watchers::Watchers;
 /// How long to wait for a cluster that is not prepared.
 const UNPREPARED: Duration = Duration::from_secs(30);
 
-/// How a pass ended.
-enum Passed {
-    Done(Outcome),
-    Kept(Kept),
-}
+/// How a pass ended, if the cluster answered.
+type Passed = Result<Outcome, Kept>;
 
 /// One delivery of a desired state.
 pub(crate) struct Pass<'a> {
@@ -54,7 +51,7 @@ pub(crate) struct Pass<'a> {
 
 impl Pass<'_> {
     /// Holds the lock of the Work, and tries once more if the AppliedWork has changed.
-    pub async fn run(&self) -> Result<Outcome, Kept> {
+    pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
         let mut result = self.attempt().await;
@@ -68,35 +65,26 @@ impl Pass<'_> {
         match result {
             Ok(passed) => {
                 self.connection.note_contact();
-                match passed {
-                    Passed::Done(outcome) => Ok(outcome),
-                    Passed::Kept(kept) => Err(kept),
-                }
+                passed
             }
-            Err(error) => Ok(self.failure(error)),
-        }
-    }
-
-    fn failure(&self, error: ApiError) -> Outcome {
-        match error {
-            ApiError::NotFound(_) => Outcome {
-                unsupported: Some(format!(
-                    "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} --member-context CONTEXT",
+            Err(ApiError::NotFound(_)) => {
+                let why = format!(
+                    "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} \
+                     --member-context CONTEXT",
                     self.connection.cluster
-                )),
-                retry: Some(UNPREPARED),
-                ..Outcome::default()
-            },
-            error => Outcome {
+                );
+                Ok(Outcome::unsupported(why, Some(UNPREPARED)))
+            }
+            Err(error) => Ok(Outcome {
                 error: Some(error),
                 ..Outcome::default()
-            },
+            }),
         }
     }
 
     async fn report_only(&self) -> Result<Passed, ApiError> {
         if let Some(refused) = self.refused(Intent::Read).await? {
-            return Ok(Passed::Done(refused));
+            return Ok(Ok(refused));
         }
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
         // Only the binding's status records an unknown version. A report of differences would erase that record.
@@ -106,9 +94,7 @@ impl Pass<'_> {
         }
         let facts = Facts::new(self.desired, None, work);
         let inspector = self.inspector(&facts);
-        report_diff(&inspector, self.desired)
-            .await
-            .map(Passed::Done)
+        report_diff(&inspector, self.desired).await.map(Ok)
     }
 
     async fn attempt(&self) -> Result<Passed, ApiError> {
@@ -124,11 +110,11 @@ impl Pass<'_> {
             Intent::Write
         };
         if let Some(refused) = self.refused(intent).await? {
-            return Ok(Passed::Done(refused));
+            return Ok(Ok(refused));
         }
         let work = match self.work_for().await? {
             Ok(work) => work,
-            Err(outcome) => return Ok(Passed::Done(outcome)),
+            Err(outcome) => return Ok(Ok(outcome)),
         };
         let standing = self.standing(&work);
         if let Standing::Kept(why) = standing {
@@ -136,7 +122,7 @@ impl Pass<'_> {
         }
         let items = items(self.desired);
         if work.metadata.deletion_timestamp.is_some() {
-            return Ok(Passed::Done(ending(&work, items)));
+            return Ok(Ok(ending(&work, items)));
         }
         let revision = self.known.map(|known| known.wanted.clone());
         let mut facts = Facts::new(self.desired, revision, work);
@@ -144,7 +130,7 @@ impl Pass<'_> {
         if let Some(demand) = self.demand {
             facts.demand = Arc::clone(demand);
         }
-        self.converge(items, facts).await.map(Passed::Done)
+        self.converge(items, facts).await.map(Ok)
     }
 
     /// Applies, prunes and records.
@@ -231,23 +217,14 @@ impl Pass<'_> {
     /// The outcome for a cluster that another hub manages; none if this hub may continue.
     async fn refused(&self, intent: Intent) -> Result<Option<Outcome>, ApiError> {
         let elsewhere = self.claimant.verify(intent).await?;
-        Ok(elsewhere.map(|elsewhere| Outcome {
-            unsupported: Some(elsewhere.message),
-            ..Outcome::default()
-        }))
+        Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
     }
 
     /// The AppliedWork for the desired state, or why there can't be one.
     async fn work_for(&self) -> Result<Result<AppliedWork, Outcome>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
-        let refused = |message, retry| {
-            Ok(Err(Outcome {
-                unsupported: Some(message),
-                retry: Some(retry),
-                ..Outcome::default()
-            }))
-        };
+        let refused = |message, retry| Ok(Err(Outcome::unsupported(message, Some(retry))));
         if let Some(message) = belongs_to_another(&work, namespace) {
             return refused(message, UNPREPARED);
         }
@@ -265,7 +242,7 @@ impl Pass<'_> {
 
 fn kept(work: &AppliedWork, why: Unknown) -> Passed {
     let record = text_of(work).unwrap_or_default().to_owned();
-    Passed::Kept(Kept { why, record })
+    Err(Kept { why, record })
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::Availability;
 use windlass_render::cause::Workload;
 
 use crate::pass::facts::Facts;
@@ -24,19 +23,15 @@ pub(crate) async fn watch_kinds(watches: &Watches, desired: &Desired, items: &[I
     watches.claim(&desired.work_name, &kinds).await;
 }
 
+fn is_unwatched(watchers: &Watchers, item: &Item<'_>) -> bool {
+    let kind = item.kind.as_ref();
+    kind.is_some_and(|kind| !watchers.placed.is_watched(kind))
+}
+
 /// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.
 pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [Item<'_>]) {
     for item in items.iter_mut().filter(|item| item.retry.is_none()) {
-        let waits = matches!(
-            item.outcome().available,
-            Some(Availability::NotYet(_) | Availability::Failed(_))
-        );
-        if waits
-            && item
-                .kind
-                .as_ref()
-                .is_some_and(|kind| !watchers.placed.is_watched(kind))
-        {
+        if item.is_unavailable() && is_unwatched(watchers, item) {
             item.retry = Some(POLL);
         }
     }
@@ -75,20 +70,16 @@ pub(crate) async fn follow(
             })
         })
         .collect();
-    let is_unwatched = |item: &Item<'_>| {
+    let needs_polling = |item: &Item<'_>| {
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
-        reports_drift
-            && item
-                .kind
-                .as_ref()
-                .is_some_and(|kind| !watchers.placed.is_watched(kind))
+        reports_drift && is_unwatched(watchers, item)
     };
     match watchers
         .unmarked
         .follow(facts.work_name(), facts.digest, &reads)
         .await
     {
-        Coverage::Complete => items.iter().any(is_unwatched).then_some(COMPARE_INTERVAL),
+        Coverage::Complete => items.iter().any(needs_polling).then_some(COMPARE_INTERVAL),
         Coverage::Unwatched => Some(COMPARE_INTERVAL),
         Coverage::Raced => Some(WAIT),
     }

@@ -11,7 +11,7 @@ use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::availability::assess;
+use windlass_render::availability::{Availability, assess};
 use windlass_render::deletion::{Case, Cause, Verdict, decide, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
@@ -298,6 +298,15 @@ impl Item<'_> {
 
     pub fn is_namespace(&self) -> bool {
         self.id().kind == "Namespace" && self.id().group.is_empty()
+    }
+
+    /// Whether its object was applied, and is not available.
+    pub fn is_unavailable(&self) -> bool {
+        let available = self.outcome().available;
+        matches!(
+            available,
+            Some(Availability::NotYet(_) | Availability::Failed(_))
+        )
     }
 
     /// Its result.

@@ -54,6 +54,15 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Nothing was changed, for this reason.
+    pub(crate) fn unsupported(why: String, retry: Option<Duration>) -> Self {
+        Self {
+            unsupported: Some(why),
+            retry,
+            ..Self::default()
+        }
+    }
+
     /// Whether everything is applied; with ReportDiff, whether everything is compared.
     #[must_use]
     pub fn is_applied(&self) -> bool {

@@ -5,7 +5,7 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
-use windlass_render::availability::{Availability, has_earlier_pods};
+use windlass_render::availability::has_earlier_pods;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 
@@ -91,14 +91,7 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
         let problem = item.problem.as_ref();
         problem.is_some_and(|problem| problem.reason != ManifestReason::Duplicated)
     };
-    let is_unavailable = |item: &Item<'_>| {
-        let available = item.outcome().available;
-        is_workload(item.id())
-            && matches!(
-                available,
-                Some(Availability::NotYet(_) | Availability::Failed(_))
-            )
-    };
+    let is_unavailable = |item: &Item<'_>| is_workload(item.id()) && item.is_unavailable();
     // A workload that keeps its drift may still use the dropped objects.
     let has_drifted = |item: &Item<'_>| {
         is_workload(item.id()) && item.problem.is_none() && item.outcome().problem.is_some()

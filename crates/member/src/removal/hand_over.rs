@@ -115,10 +115,8 @@ impl HandOver<'_> {
         let digest = text_of(&work).map(str::to_owned);
         // This is written even if nothing changes. It fails if the cached AppliedWork no longer exists; an owner
         // reference to that would let the cluster delete the objects.
-        self.works
-            .put_status(&work, Some(entries), digest)
-            .await
-            .map(Some)
+        let written = self.works.put_status(&work, Some(entries), digest);
+        written.await.map(Some)
     }
 
     async fn move_to(
@@ -131,11 +129,8 @@ impl HandOver<'_> {
         let Some(patch) = with_owner(&object.live, from, to) else {
             return Ok(false);
         };
-        let patched = self
-            .connection
-            .writer
-            .json_patch_dyn(&object.kind, &id, &patch);
-        match patched.await {
+        let writer = &self.connection.writer;
+        match writer.json_patch_dyn(&object.kind, &id, &patch).await {
             Ok(_) => {
                 tracing::info!(object = %id, "handed {id} over to AppliedWork {}", to.name_any());
                 // The heir may be waiting to retry the object.

@@ -19,7 +19,7 @@ use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::Claimant;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
-use crate::rules::inventory::id_of;
+use crate::rules::inventory::{id_of, inventory_of};
 use crate::rules::marks::with_owner;
 
 /// The objects that one AppliedWork should get.
@@ -102,11 +102,8 @@ impl Regrouper<'_> {
         target: AppliedWork,
         entries: Vec<AppliedResourceMeta>,
     ) -> Result<AppliedWork, ApiError> {
-        let listed: HashSet<ManifestId> = entries_of(&target, |_| true)
-            .iter()
-            .map(|entry| id_of(entry).any_version())
-            .collect();
         let mut all = entries_of(&target, |_| true);
+        let listed = ids_of(&all);
         let new = |entry: &&AppliedResourceMeta| !listed.contains(&id_of(entry).any_version());
         all.extend(entries.iter().filter(new).cloned());
         let target = if all.len() > listed.len() {
@@ -120,10 +117,7 @@ impl Regrouper<'_> {
         for moved in self.connection.all(moves.collect()).await {
             moved?;
         }
-        let moved: HashSet<ManifestId> = entries
-            .iter()
-            .map(|entry| id_of(entry).any_version())
-            .collect();
+        let moved = ids_of(&entries);
         let left = entries_of(&source, |id| !moved.contains(&id.any_version()));
         self.list(&source, left).await
     }
@@ -167,14 +161,14 @@ fn entries_of(
     work: &AppliedWork,
     wanted: impl Fn(&ManifestId) -> bool,
 ) -> Vec<AppliedResourceMeta> {
-    let status = work.status.as_ref();
-    let entries = status.and_then(|status| status.applied_resources.as_deref());
-    entries
-        .unwrap_or_default()
-        .iter()
-        .filter(|entry| wanted(&id_of(entry)))
-        .cloned()
-        .collect()
+    let inventory = inventory_of(work);
+    let all = inventory.entries().iter();
+    all.filter(|entry| wanted(&id_of(entry))).cloned().collect()
+}
+
+fn ids_of(entries: &[AppliedResourceMeta]) -> HashSet<ManifestId> {
+    let ids = entries.iter().map(|entry| id_of(entry).any_version());
+    ids.collect()
 }
 
 /// The patch that moves an object from one AppliedWork to another; none if the first does not own it.

@@ -84,12 +84,8 @@ impl Inventory {
             resource: some(resource),
             namespace: id.namespace.clone(),
             name: some(&id.name),
-            uid: None,
             origin: Some(origin),
-            generation: None,
-            digest: None,
-            manages_fields: None,
-            source_uid: None,
+            ..AppliedResourceMeta::default()
         };
         match self.get_mut(id) {
             Some(old) if *old == entry => return false,

@@ -1,8 +1,10 @@
 //! Prepares a manifest for sending, and reads the hub's marks from a live object.
 
 use k8s_openapi::ByteString;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
-use kube::core::DynamicObject;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
+    ManagedFieldsEntry, ObjectMeta, OwnerReference,
+};
+use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
 use windlass_api::work::AppliedWork;
@@ -176,14 +178,16 @@ fn map_of<'a>(
     value.as_object_mut()
 }
 
+/// The owners of an object that are AppliedWorks.
+pub(crate) fn owning_works(live: &DynamicObject) -> impl Iterator<Item = &OwnerReference> {
+    let owners = live.owner_references().iter();
+    owners.filter(|owner| owner.kind == OWNER_KIND)
+}
+
 /// Whether an object is owned by that AppliedWork.
 #[must_use]
 pub fn is_owned_by(live: &DynamicObject, work_uid: &str) -> bool {
-    live.metadata
-        .owner_references
-        .iter()
-        .flatten()
-        .any(|owner| owner.kind == OWNER_KIND && owner.uid == work_uid)
+    owning_works(live).any(|owner| owner.uid == work_uid)
 }
 
 /// Whether an AppliedWork placed an object: it owns the object, or it applied exactly this object (`noted`: the UID
@@ -196,20 +200,14 @@ pub fn is_ours(
     noted: Option<&str>,
     exists: impl Fn(&str, &str) -> bool,
 ) -> bool {
-    let owners = live.metadata.owner_references.iter().flatten();
     is_owned_by(live, work_uid)
         || noted.is_some_and(|uid| !uid.is_empty() && live.metadata.uid.as_deref() == Some(uid))
-            && !owners
-                .filter(|owner| owner.kind == OWNER_KIND)
-                .any(|owner| exists(&owner.name, &owner.uid))
+            && !owning_works(live).any(|owner| exists(&owner.name, &owner.uid))
 }
 
 /// Names of the AppliedWorks that own an object.
 pub fn works_of(live: &DynamicObject) -> impl Iterator<Item = &str> {
-    let owners = live.metadata.owner_references.iter().flatten();
-    owners
-        .filter(|owner| owner.kind == OWNER_KIND)
-        .map(|owner| owner.name.as_str())
+    owning_works(live).map(|owner| owner.name.as_str())
 }
 
 /// Whether an object has the hash of that manifest.
@@ -225,22 +223,14 @@ pub(crate) fn is_outdated(live: &DynamicObject, manifest: &Manifest) -> bool {
 
 /// Whether an object has the label by which the hub watches it.
 pub(crate) fn has_label(live: &DynamicObject) -> bool {
-    let value = live
-        .metadata
-        .labels
-        .as_ref()
-        .and_then(|all| all.get(labels::PLACED));
+    let value = live.labels().get(labels::PLACED);
     value.is_some_and(|value| value == labels::PLACED_VALUE)
 }
 
 /// An annotation of an object.
 #[must_use]
 pub fn annotation<'a>(live: &'a DynamicObject, key: &str) -> Option<&'a str> {
-    live.metadata
-        .annotations
-        .as_ref()?
-        .get(key)
-        .map(String::as_str)
+    live.annotations().get(key).map(String::as_str)
 }
 
 /// Whether an object is being deleted.

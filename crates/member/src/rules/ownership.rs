@@ -14,7 +14,7 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
-use kube::core::DynamicObject;
+use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
 
@@ -95,11 +95,7 @@ fn steps_of(
     dead_owners: &BTreeSet<String>,
 ) -> Vec<Value> {
     let mut steps: Vec<Value> = entries.map(managed_fields).into_iter().collect();
-    let owners = live
-        .metadata
-        .owner_references
-        .as_deref()
-        .unwrap_or_default();
+    let owners = live.owner_references();
     if owners.iter().any(|owner| dead_owners.contains(&owner.uid)) {
         let alive: Vec<_> = owners
             .iter()

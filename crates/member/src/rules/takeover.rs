@@ -12,18 +12,15 @@ use windlass_status::defaults::EffectiveApply;
 use crate::rules::decision::{
     Action, Adoption, Content, DesiredState, Found, Ownership, Policy, Refusal, decide,
 };
-use crate::rules::marks::OWNER_KIND;
+use crate::rules::marks::{OWNER_KIND, owning_works};
 use crate::rules::subset::first_difference;
 
 /// Owners of an object that are deleted AppliedWorks. They own nothing, and are removed when the object is taken
 /// over.
 #[must_use]
 pub fn dead_owners(live: &DynamicObject, exists: impl Fn(&str, &str) -> bool) -> BTreeSet<String> {
-    live.metadata
-        .owner_references
-        .iter()
-        .flatten()
-        .filter(|owner| owner.kind == OWNER_KIND && !exists(&owner.name, &owner.uid))
+    owning_works(live)
+        .filter(|owner| !exists(&owner.name, &owner.uid))
         .map(|owner| owner.uid.clone())
         .collect()
 }
@@ -48,17 +45,12 @@ pub fn check(
         ownership: ownership(live, dead_owners),
         is_going: false,
     };
-    let content = || content(manifest, live);
+    let path = first_difference(manifest, live);
+    let content = || path.as_ref().map_or(Content::Equal, |_| Content::Changed);
     match decide(found, DesiredState::Present(policy(apply)), content) {
         Action::Refuse(why) => {
-            let path = first_difference(manifest, live).unwrap_or_default();
-            Err(problem(
-                why,
-                (&manifest.id, &path),
-                live,
-                dead_owners,
-                apply,
-            ))
+            let object = (&manifest.id, path.as_deref().unwrap_or_default());
+            Err(problem(why, object, live, dead_owners, apply))
         }
         _ => Ok(()),
     }
@@ -83,14 +75,6 @@ pub(crate) fn policy(apply: EffectiveApply) -> Policy {
         },
         adopts_equal_only: apply.when_to_take_over == WhenToTakeOver::IfNoDiff,
         ..Policy::default()
-    }
-}
-
-/// Compares an object that another party created with a manifest.
-fn content(manifest: &Manifest, live: &DynamicObject) -> Content {
-    match first_difference(manifest, live) {
-        None => Content::Equal,
-        Some(_) => Content::Changed,
     }
 }
 
