@@ -41,6 +41,8 @@ pub mod member;
 mod pass;
 mod removal;
 mod rules;
+#[cfg(test)]
+mod testing;
 mod watch;
 
 pub use client::applier;

@@ -19,87 +19,23 @@ fn the_table() {
         contested_by: Some("p1".into()),
         ..claim("hub", "p2")
     };
-    for (about, signed, lost, claim, expected) in [
-        (
-            "joined before there were claims",
-            false,
-            false,
-            None,
-            Verdict::Sign,
-        ),
+    #[rustfmt::skip]
+    let rows = [
+        ("joined before there were claims", false, false, None, Verdict::Sign),
         ("deleted by hand", true, false, None, Verdict::Sign),
-        (
-            "lost, and the other hub left",
-            false,
-            true,
-            None,
-            Verdict::Lost,
-        ),
-        (
-            "another hub's",
-            true,
-            false,
-            Some(claim("other", "p1")),
-            Verdict::Another,
-        ),
-        (
-            "a copy's that was chosen",
-            true,
-            false,
-            Some(claim("hub/x", "p1")),
-            Verdict::Another,
-        ),
-        (
-            "contested",
-            false,
-            false,
-            Some(contested.clone()),
-            Verdict::Contested,
-        ),
-        (
-            "contested by us",
-            true,
-            false,
-            Some(contested),
-            Verdict::Contested,
-        ),
+        ("lost, and the other hub left", false, true, None, Verdict::Lost),
+        ("another hub's", true, false, Some(claim("other", "p1")), Verdict::Another),
+        ("a copy's that was chosen", true, false, Some(claim("hub/x", "p1")), Verdict::Another),
+        ("contested", false, false, Some(contested.clone()), Verdict::Contested),
+        ("contested by us", true, false, Some(contested), Verdict::Contested),
         ("ours", true, false, Some(claim("hub", "p1")), Verdict::Ours),
-        (
-            "ours, by a lost answer",
-            false,
-            false,
-            Some(claim("hub", "p1")),
-            Verdict::Ours,
-        ),
-        (
-            "an earlier leader's",
-            false,
-            false,
-            Some(claim("hub", "p0")),
-            Verdict::Sign,
-        ),
-        (
-            "signed over",
-            true,
-            false,
-            Some(claim("hub", "p2")),
-            Verdict::Contest,
-        ),
-        (
-            "joined again",
-            true,
-            false,
-            Some(claim("hub", "")),
-            Verdict::Sign,
-        ),
-        (
-            "given back by join",
-            false,
-            true,
-            Some(claim("hub", "")),
-            Verdict::Sign,
-        ),
-    ] {
+        ("ours, by a lost answer", false, false, Some(claim("hub", "p1")), Verdict::Ours),
+        ("an earlier leader's", false, false, Some(claim("hub", "p0")), Verdict::Sign),
+        ("signed over", true, false, Some(claim("hub", "p2")), Verdict::Contest),
+        ("joined again", true, false, Some(claim("hub", "")), Verdict::Sign),
+        ("given back by join", false, true, Some(claim("hub", "")), Verdict::Sign),
+    ];
+    for (about, signed, lost, claim, expected) in rows {
         let me = Me {
             hub: "hub",
             session: "p1",
@@ -126,24 +62,14 @@ fn people_are_told_whose_it_is_and_what_to_do() {
         contested_by: Some("p1".into()),
         ..claim("hub", "p2")
     };
-    for (claim, words) in [
-        (
-            theirs,
-            [
-                "https://new:6443 (UID other of",
-                "windlass join east --take-over",
-            ],
-        ),
-        (
-            claim("other", "p9"),
-            ["the one with UID other", "windlass leave east"],
-        ),
-        (
-            claim("hub/x", "p9"),
-            ["another copy of this hub", "--take-over"],
-        ),
+    #[rustfmt::skip]
+    let rows = [
+        (theirs, ["https://new:6443 (UID other of", "windlass join east --take-over"]),
+        (claim("other", "p9"), ["the one with UID other", "windlass leave east"]),
+        (claim("hub/x", "p9"), ["another copy of this hub", "--take-over"]),
         (contested, ["runs as p2;", "windlass join east --take-over"]),
-    ] {
+    ];
+    for (claim, words) in rows {
         let told = explain(me, decide(me, Some(&claim)), Some(&claim), "east").unwrap();
         for part in words {
             assert!(told.message.contains(part), "{part}: {}", told.message);

@@ -312,21 +312,10 @@ mod tests {
     fn a_clusters_clock_does_not_matter_to_a_token() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let (day, now) = (86_400, 1_000_000);
-        for (about, claims, granted, told, expected) in [
-            (
-                "right",
-                json!({ "iat": now, "exp": now + day }),
-                Some(day),
-                now + day,
-                now + day,
-            ),
-            (
-                "2 days behind",
-                json!({ "iat": now - 2 * day, "exp": now - day }),
-                Some(day),
-                now - day,
-                now + day,
-            ),
+        #[rustfmt::skip]
+        let rows = [
+            ("right", json!({ "iat": now, "exp": now + day }), Some(day), now + day, now + day),
+            ("2 days behind", json!({ "iat": now - 2 * day, "exp": now - day }), Some(day), now - day, now + day),
             (
                 "9 hours ahead",
                 json!({ "iat": now + 32_400, "exp": now + 32_400 + day }),
@@ -334,28 +323,11 @@ mod tests {
                 now + 32_400 + day,
                 now + day,
             ),
-            (
-                "less than asked for",
-                json!({ "iat": now, "exp": now + 3600 }),
-                Some(day),
-                now + 3600,
-                now + 3600,
-            ),
-            (
-                "not a JWT that we can read",
-                json!("x"),
-                Some(600),
-                now - 5,
-                now + 600,
-            ),
-            (
-                "nothing known",
-                json!({ "iat": 5, "exp": 5 }),
-                None,
-                now + 7,
-                now + 7,
-            ),
-        ] {
+            ("less than asked for", json!({ "iat": now, "exp": now + 3600 }), Some(day), now + 3600, now + 3600),
+            ("not a JWT that we can read", json!("x"), Some(600), now - 5, now + 600),
+            ("nothing known", json!({ "iat": 5, "exp": 5 }), None, now + 7, now + 7),
+        ];
+        for (about, claims, granted, told, expected) in rows {
             let status = TokenRequestStatus {
                 token: jwt(&claims),
                 expiration_timestamp: windlass_api::Time(at(told)),

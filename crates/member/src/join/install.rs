@@ -142,64 +142,24 @@ mod tests {
         const RBAC: &str = "rbac.authorization.k8s.io/v1";
         const CRD: &str = "apiextensions.k8s.io/v1";
         const ADMISSION: &str = "admissionregistration.k8s.io/v1";
-        for (api, kind, namespace, name, expected) in [
+        #[rustfmt::skip]
+        let rows = [
             (RBAC, "ClusterRole", None, "windlass-hub", true),
             (RBAC, "ClusterRoleBinding", None, "windlass-hub", true),
             (RBAC, "ClusterRole", None, "windlass-hub-2", false),
-            (
-                ADMISSION,
-                "ValidatingAdmissionPolicy",
-                None,
-                "windlass-appliedworks",
-                true,
-            ),
-            (
-                ADMISSION,
-                "ValidatingAdmissionPolicyBinding",
-                None,
-                "theirs",
-                false,
-            ),
+            (ADMISSION, "ValidatingAdmissionPolicy", None, "windlass-appliedworks", true),
+            (ADMISSION, "ValidatingAdmissionPolicyBinding", None, "theirs", false),
             (RBAC, "Role", Some("web"), "windlass-hub", false),
             ("example.com/v1", "ClusterRole", None, "windlass-hub", false),
-            (
-                "v1",
-                "ServiceAccount",
-                Some("fleet-system"),
-                "windlass-hub",
-                true,
-            ),
+            ("v1", "ServiceAccount", Some("fleet-system"), "windlass-hub", true),
             ("v1", "ServiceAccount", Some("web"), "windlass-hub", false),
             ("v1", "ServiceAccount", Some("fleet-system"), "other", false),
-            (
-                CRD,
-                "CustomResourceDefinition",
-                None,
-                "appliedworks.placement.kubernetes-fleet.io",
-                true,
-            ),
-            (
-                CRD,
-                "CustomResourceDefinition",
-                None,
-                "memberclusters.cluster.kubernetes-fleet.io",
-                true,
-            ),
-            (
-                CRD,
-                "CustomResourceDefinition",
-                None,
-                "things.example.com",
-                false,
-            ),
-            (
-                CRD,
-                "CustomResourceDefinition",
-                None,
-                "a.x.placement.kubernetes-fleet.io",
-                false,
-            ),
-        ] {
+            (CRD, "CustomResourceDefinition", None, "appliedworks.placement.kubernetes-fleet.io", true),
+            (CRD, "CustomResourceDefinition", None, "memberclusters.cluster.kubernetes-fleet.io", true),
+            (CRD, "CustomResourceDefinition", None, "things.example.com", false),
+            (CRD, "CustomResourceDefinition", None, "a.x.placement.kubernetes-fleet.io", false),
+        ];
+        for (api, kind, namespace, name, expected) in rows {
             let object = json!({"apiVersion": api, "kind": kind, "metadata": {"name": name, "namespace": namespace}});
             let id = Manifest::of_snapshot(object).id;
             assert_eq!(is_own(&id), expected, "{api} {kind} {namespace:?} {name}");

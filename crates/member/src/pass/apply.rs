@@ -222,14 +222,12 @@ pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
 
     fn id(kind: &str) -> ManifestId {
         ManifestId {
-            version: "v1".into(),
-            kind: kind.into(),
             namespace: Some("n".into()),
-            name: "a".into(),
-            ..Default::default()
+            ..id_for("v1", kind)
         }
     }
 

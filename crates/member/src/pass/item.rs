@@ -387,18 +387,8 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn the_first_of_two_counts() {
-        let object = |version: &str, name: &str| {
-            Arc::new(Manifest::of_snapshot(
-                json!({"apiVersion": format!("example.com/{version}"), "kind": "Thing",
-                "metadata": {"name": name}}),
-            ))
-        };
-        let nameless = Arc::new(Manifest::of_snapshot(
-            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {}}),
-        ));
-        let desired = Desired {
+    fn desired(manifests: &[Arc<Manifest>]) -> Desired {
+        Desired {
             parent: Parent {
                 placement: ObjectKey::cluster("w"),
                 rival: None,
@@ -410,15 +400,28 @@ mod tests {
             mirror: false,
             ignored: Vec::new(),
             is_protected: false,
-            manifests: [
-                object("v1", "a"),
-                object("v1", "b"),
-                object("v2", "a"),
-                Arc::clone(&nameless),
-                nameless,
-            ]
-            .into(),
+            manifests: manifests.into(),
+        }
+    }
+
+    #[test]
+    fn the_first_of_two_counts() {
+        let object = |version: &str, name: &str| {
+            Arc::new(Manifest::of_snapshot(
+                json!({"apiVersion": format!("example.com/{version}"), "kind": "Thing",
+                "metadata": {"name": name}}),
+            ))
         };
+        let nameless = Arc::new(Manifest::of_snapshot(
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {}}),
+        ));
+        let desired = desired(&[
+            object("v1", "a"),
+            object("v1", "b"),
+            object("v2", "a"),
+            Arc::clone(&nameless),
+            nameless,
+        ]);
         let reasons: Vec<_> = items(&desired)
             .iter()
             .map(|item| item.problem.as_ref().map(|p| p.reason))
@@ -438,20 +441,7 @@ mod tests {
                 "metadata": {"name": name}}),
             ))
         };
-        let desired = Desired {
-            parent: Parent {
-                placement: ObjectKey::cluster("w"),
-                rival: None,
-            },
-            work_name: "w".into(),
-            work_namespace: "n".into(),
-            digest: Digest::of_bytes(b""),
-            strategy: ApplyStrategy::default(),
-            mirror: false,
-            ignored: Vec::new(),
-            is_protected: false,
-            manifests: [role("windlass-hub"), role("web")].into(),
-        };
+        let desired = desired(&[role("windlass-hub"), role("web")]);
         let items = items(&desired);
         let refused = items[0].problem.as_ref().unwrap();
         assert_eq!(refused.reason, ManifestReason::ManifestApplyFailed);

@@ -94,6 +94,7 @@ pub(crate) fn defines(crd: &Manifest, id: &ManifestId) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
     use serde_json::json;
 
     #[test]
@@ -103,16 +104,10 @@ mod tests {
             "metadata": {"name": "things.example.com"},
             "spec": {"group": "example.com", "names": {"kind": "Thing"},
                      "versions": [{"name": "v1", "served": true}, {"name": "v2", "served": false}]}}));
-        let id = |group: &str, version: &str, kind: &str| ManifestId {
-            group: group.into(),
-            version: version.into(),
-            kind: kind.into(),
-            ..Default::default()
-        };
-        assert!(defines(&crd, &id("example.com", "v1", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v2", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v3", "Thing")));
-        assert!(!defines(&crd, &id("example.org", "v1", "Thing")));
-        assert!(!defines(&crd, &id("example.com", "v1", "Other")));
+        assert!(defines(&crd, &id_for("example.com/v1", "Thing")));
+        assert!(!defines(&crd, &id_for("example.com/v2", "Thing")));
+        assert!(!defines(&crd, &id_for("example.com/v3", "Thing")));
+        assert!(!defines(&crd, &id_for("example.org/v1", "Thing")));
+        assert!(!defines(&crd, &id_for("example.com/v1", "Other")));
     }
 }

@@ -306,54 +306,20 @@ mod tests {
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
         // The weights: as usual, with allow-cascade, and if the placement stays on the cluster.
+        #[rustfmt::skip]
         let rows = [
-            (
-                "ConfigMap",
-                "mine",
-                plain.clone(),
-                [Foreign, Nothing, Foreign],
-            ),
+            ("ConfigMap", "mine", plain.clone(), [Foreign, Nothing, Foreign]),
             ("ConfigMap", "kube-root-ca.crt", plain.clone(), [Nothing; 3]),
             ("ServiceAccount", "default", plain.clone(), [Nothing; 3]),
-            (
-                "Secret",
-                "default",
-                plain.clone(),
-                [Foreign, Nothing, Foreign],
-            ),
+            ("Secret", "default", plain.clone(), [Foreign, Nothing, Foreign]),
             (claim, "data", plain.clone(), [Foreign, Nothing, Foreign]),
             (claim, "data-web-0", plain, [Staying, Nothing, Staying]),
-            (
-                claim,
-                "data-web-0",
-                owned("apps/v1", "StatefulSet", "s"),
-                [Nothing; 3],
-            ),
-            (
-                claim,
-                "data",
-                owned("example.com/v1", "Cluster", "c"),
-                [Foreign, Nothing, Foreign],
-            ),
+            (claim, "data-web-0", owned("apps/v1", "StatefulSet", "s"), [Nothing; 3]),
+            (claim, "data", owned("example.com/v1", "Cluster", "c"), [Foreign, Nothing, Foreign]),
             (claim, "data", kept, [Staying; 3]),
-            (
-                "ConfigMap",
-                "ours",
-                owned("g/v1", OWNER_KIND, "us"),
-                [Nothing, Nothing, Staying],
-            ),
-            (
-                "ConfigMap",
-                "theirs",
-                owned("g/v1", OWNER_KIND, "them"),
-                [Placed; 3],
-            ),
-            (
-                "Pod",
-                "web-1",
-                owned("apps/v1", "ReplicaSet", "r"),
-                [Nothing; 3],
-            ),
+            ("ConfigMap", "ours", owned("g/v1", OWNER_KIND, "us"), [Nothing, Nothing, Staying]),
+            ("ConfigMap", "theirs", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
+            ("Pod", "web-1", owned("apps/v1", "ReplicaSet", "r"), [Nothing; 3]),
         ];
         for (kind, name, mut metadata, expected) in rows {
             metadata["name"] = json!(name);

@@ -38,57 +38,22 @@ fn lines(found: &FieldDiffs) -> Vec<String> {
 #[test]
 fn differences_have_a_path_and_both_values() {
     let labels = |all: Value| json!({"metadata": {"labels": all}});
+    #[rustfmt::skip]
     let rows: [(_, _, &[&str]); 10] = [
-        (
-            json!({"a": 1, "b": "x"}),
-            json!({"a": 2, "c": true}),
-            &["/a 1 2", "/b x -", "/c - true"],
-        ),
+        (json!({"a": 1, "b": "x"}), json!({"a": 2, "c": true}), &["/a 1 2", "/b x -", "/c - true"]),
         (
             json!({}),
             json!({"spec": {"finalizers": ["kubernetes"], "a": 1}}),
             &["/spec - map[a:1 finalizers:[kubernetes]]"],
         ),
-        (
-            json!({"l": [1, 2, 3]}),
-            json!({"l": [1]}),
-            &["/l/1 2 -", "/l/2 3 -"],
-        ),
-        (
-            json!({"l": [1]}),
-            json!({"l": [0, 2]}),
-            &["/l/0 1 0", "/l/- - 2"],
-        ),
-        (
-            json!({"a": null}),
-            json!({"status": {"n": 1}, "metadata": {"finalizers": ["f"]}}),
-            &[],
-        ),
-        (
-            json!({"limits": {"cpu": 0.5}}),
-            json!({"limits": {"cpu": "500m"}}),
-            &[],
-        ),
-        (
-            json!({}),
-            labels(json!({"a/b~": "1"})),
-            &["/metadata/labels/a~1b~0 - 1"],
-        ),
-        (
-            json!({}),
-            labels(json!({"kubernetes.io/x": "1", "windlass.dev/placed": "true"})),
-            &[],
-        ),
-        (
-            labels(json!({"app.kubernetes.io/name": "a"})),
-            json!({}),
-            &["/metadata/labels/app.kubernetes.io~1name a -"],
-        ),
-        (
-            json!({"metadata": {"annotations": {"windlass.dev/ignore-fields": "/a"}}}),
-            json!({}),
-            &[],
-        ),
+        (json!({"l": [1, 2, 3]}), json!({"l": [1]}), &["/l/1 2 -", "/l/2 3 -"]),
+        (json!({"l": [1]}), json!({"l": [0, 2]}), &["/l/0 1 0", "/l/- - 2"]),
+        (json!({"a": null}), json!({"status": {"n": 1}, "metadata": {"finalizers": ["f"]}}), &[]),
+        (json!({"limits": {"cpu": 0.5}}), json!({"limits": {"cpu": "500m"}}), &[]),
+        (json!({}), labels(json!({"a/b~": "1"})), &["/metadata/labels/a~1b~0 - 1"]),
+        (json!({}), labels(json!({"kubernetes.io/x": "1", "windlass.dev/placed": "true"})), &[]),
+        (labels(json!({"app.kubernetes.io/name": "a"})), json!({}), &["/metadata/labels/app.kubernetes.io~1name a -"]),
+        (json!({"metadata": {"annotations": {"windlass.dev/ignore-fields": "/a"}}}), json!({}), &[]),
     ];
     for (hub, member, expected) in rows {
         assert_eq!(lines(&full("Pod", hub, &member)), expected, "{member}");

@@ -239,29 +239,15 @@ mod tests {
         let hook = |config: Value| json!({"webhooks": [{"name": "a", "clientConfig": config}]});
         let ca = |value: Value| hook(json!({"caBundle": value}));
         // kind, manifest, live object; what is sent
+        #[rustfmt::skip]
         let rows = [
             (WEBHOOKS, ca(json!("")), ca(json!("x")), hook(json!({}))),
             (WEBHOOKS, ca(json!(null)), ca(json!("x")), hook(json!({}))),
             (WEBHOOKS, ca(json!("Cg==")), ca(json!("x")), hook(json!({}))),
             (WEBHOOKS, ca(json!("y")), ca(json!("x")), ca(json!("y"))),
-            (
-                role,
-                json!({"aggregationRule": {}, "rules": []}),
-                json!({"rules": [1]}),
-                json!({"aggregationRule": {}}),
-            ),
-            (
-                role,
-                json!({"rules": []}),
-                json!({"rules": [1]}),
-                json!({"rules": []}),
-            ),
-            (
-                "v1 ServiceAccount",
-                json!({"imagePullSecrets": []}),
-                json!({}),
-                json!({}),
-            ),
+            (role, json!({"aggregationRule": {}, "rules": []}), json!({"rules": [1]}), json!({"aggregationRule": {}})),
+            (role, json!({"rules": []}), json!({"rules": [1]}), json!({"rules": []})),
+            ("v1 ServiceAccount", json!({"imagePullSecrets": []}), json!({}), json!({})),
             (
                 "v1 Secret",
                 json!({"stringData": {"tls.crt": "", "api.key": ""}}),

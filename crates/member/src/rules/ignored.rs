@@ -193,50 +193,27 @@ mod tests {
 
     #[test]
     fn what_is_sent_for_fields_that_are_left_to_the_cluster() {
+        #[rustfmt::skip]
         let rows = [
             (
                 "/data/theirs",
                 json!({"data": {"ours": "1", "theirs": "1"}}),
                 json!({"data": {"ours": "1", "theirs": "2"}}),
             ),
-            (
-                "/data/theirs",
-                json!({"data": {"ours": "1"}}),
-                json!({"data": {"ours": "1", "theirs": "2"}}),
-            ),
+            ("/data/theirs", json!({"data": {"ours": "1"}}), json!({"data": {"ours": "1", "theirs": "2"}})),
             ("/data/theirs", json!({}), json!({"data": {"theirs": "2"}})),
-            (
-                "/data/gone",
-                json!({"data": {"gone": "1"}}),
-                json!({"data": {}}),
-            ),
+            ("/data/gone", json!({"data": {"gone": "1"}}), json!({"data": {}})),
             ("/data/gone", json!({}), json!({})),
             (
                 "/metadata/annotations/a~1b",
                 json!({"metadata": {"name": "c"}}),
                 json!({"metadata": {"name": "c", "annotations": {"a/b": "2"}}}),
             ),
-            (
-                "/items/0/size",
-                json!({"items": [{"size": 1}]}),
-                json!({"items": [{"size": 2}]}),
-            ),
+            ("/items/0/size", json!({"items": [{"size": 1}]}), json!({"items": [{"size": 2}]})),
             ("/items/0/size", json!({"items": []}), json!({"items": []})),
-            (
-                "/items/*/size",
-                json!({"items": [{"size": 1}]}),
-                json!({"items": [{"size": 2}]}),
-            ),
-            (
-                "/items/*",
-                json!({"items": []}),
-                json!({"items": [{"size": 2}]}),
-            ),
-            (
-                "/data/*",
-                json!({"data": {"ours": "1"}}),
-                json!({"data": {"ours": "9", "theirs": "2"}}),
-            ),
+            ("/items/*/size", json!({"items": [{"size": 1}]}), json!({"items": [{"size": 2}]})),
+            ("/items/*", json!({"items": []}), json!({"items": [{"size": 2}]})),
+            ("/data/*", json!({"data": {"ours": "1"}}), json!({"data": {"ours": "9", "theirs": "2"}})),
             ("/*/theirs", json!({}), json!({"data": {"theirs": "2"}})),
         ];
         let live = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "annotations": {"a/b": "2"}},
@@ -279,29 +256,16 @@ mod tests {
         let app = |image: &str| json!([{"name": "app", "image": image}]);
         let both =
             json!([{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]);
-        for (key, rules, extent, expected) in [
-            (
-                IGNORE_FIELDS,
-                "/spec/containers/0/image",
-                InManifest,
-                app("2"),
-            ),
+        #[rustfmt::skip]
+        let rows = [
+            (IGNORE_FIELDS, "/spec/containers/0/image", InManifest, app("2")),
             (IGNORE_FIELDS, "/spec/containers/1", InManifest, app("1")),
-            (
-                IGNORE_FIELDS,
-                "/x/0/y, /spec/containers/0/name/z,",
-                InManifest,
-                app("1"),
-            ),
+            (IGNORE_FIELDS, "/x/0/y, /spec/containers/0/name/z,", InManifest, app("1")),
             (IGNORE_FIELD_MANAGERS, "nobody", All, app("1")),
-            (
-                IGNORE_FIELD_MANAGERS,
-                "tuner, injector",
-                InManifest,
-                app("2"),
-            ),
+            (IGNORE_FIELD_MANAGERS, "tuner, injector", InManifest, app("2")),
             (IGNORE_FIELD_MANAGERS, "tuner\ninjector\n", All, both),
-        ] {
+        ];
+        for (key, rules, extent, expected) in rows {
             assert_eq!(containers(key, rules, extent), expected, "{rules}");
         }
     }

@@ -160,17 +160,12 @@ fn list(
 )]
 mod tests {
     use proptest::prelude::*;
-    use windlass_render::manifest::ManifestId;
 
     use super::*;
+    use crate::testing::id_for;
 
     fn merged(last: Option<Value>, live: Value, wanted: Value) -> Value {
-        let id = ManifestId {
-            group: "apps".into(),
-            version: "v1".into(),
-            kind: "Deployment".into(),
-            ..Default::default()
-        };
+        let id = id_for("apps/v1", "Deployment");
         three_way(Schema::of(&id), last.as_ref(), &live, &wanted)
     }
 

@@ -187,23 +187,15 @@ pub fn identities(items: &[Value], keys: &[&str]) -> Option<Vec<Vec<Value>>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
     use serde_json::json;
-
-    fn id(group: &str, kind: &str) -> ManifestId {
-        ManifestId {
-            group: group.into(),
-            version: "v1".into(),
-            kind: kind.into(),
-            ..Default::default()
-        }
-    }
 
     #[test]
     fn keys_are_known_for_builtin_kinds_only() {
         let (service, deployment, custom) = (
-            id("", "Service"),
-            id("apps", "Deployment"),
-            id("example.com", "Thing"),
+            id_for("v1", "Service"),
+            id_for("apps/v1", "Deployment"),
+            id_for("example.com/v1", "Thing"),
         );
         let ports = [json!({"containerPort": 80})];
         assert_eq!(
@@ -217,7 +209,7 @@ mod tests {
         assert_eq!(Schema::of(&deployment).keys("args", &[]), None);
         assert_eq!(Schema::of(&custom).keys("containers", &[]), None);
         assert_eq!(
-            Schema::of(&id("networking.k8s.io", "NetworkPolicy"))
+            Schema::of(&id_for("networking.k8s.io/v1", "NetworkPolicy"))
                 .keys("ports", &[json!({"port": 1})]),
             None
         );

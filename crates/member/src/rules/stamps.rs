@@ -85,38 +85,15 @@ mod tests {
         let env = |time: &str| json!({"env": [{"name": "AT", "value": time}, {"name": "A"}]});
         let image = |name: &str| json!({"image": name});
         // manifest, live, after a write that changes nothing, after the apply; without stamps
+        #[rustfmt::skip]
         let rows = [
             (json!({}), at("1"), at("2"), at("3"), at("1")),
             (json!({}), json!({}), at("2"), at("3"), json!({})),
             (at("0"), at("1"), at("2"), at("3"), at("1")),
-            (
-                json!({"env": [{"name": "A"}]}),
-                env("1"),
-                env("2"),
-                env("3"),
-                env("1"),
-            ),
-            (
-                json!({}),
-                json!({"replicas": 3}),
-                json!({"replicas": 3}),
-                json!({"replicas": 1}),
-                json!({"replicas": 1}),
-            ),
-            (
-                image("2"),
-                image("1"),
-                image("mirror/1"),
-                image("mirror/2"),
-                image("mirror/2"),
-            ),
-            (
-                json!({}),
-                json!({"annotations": {"at": "1", "gone": "1"}}),
-                at("2"),
-                at("3"),
-                at("1"),
-            ),
+            (json!({"env": [{"name": "A"}]}), env("1"), env("2"), env("3"), env("1")),
+            (json!({}), json!({"replicas": 3}), json!({"replicas": 3}), json!({"replicas": 1}), json!({"replicas": 1})),
+            (image("2"), image("1"), image("mirror/1"), image("mirror/2"), image("mirror/2")),
+            (json!({}), json!({"annotations": {"at": "1", "gone": "1"}}), at("2"), at("3"), at("1")),
         ];
         let id = ManifestId::default();
         for (manifest, live, touched, answer, expected) in rows {

@@ -27,42 +27,20 @@ fn check(api_version: &str, kind: &str, rows: Vec<(Value, Value, Option<&str>)>)
 
 #[test]
 fn plain_data_is_compared_exactly() {
-    check(
-        "v1",
-        "ConfigMap",
-        vec![
-            (
-                json!({"data": {"a": "1"}}),
-                json!({"data": {"a": "1", "b": "2"}}),
-                None,
-            ),
-            (
-                json!({"data": {"a": "1"}}),
-                json!({"data": {"a": "2"}}),
-                Some("/data/a"),
-            ),
-            (json!({"data": {"a": "1"}}), json!({}), Some("/data")),
-            (
-                json!({"data": {"a": "1000m"}}),
-                json!({"data": {"a": "1"}}),
-                Some("/data/a"),
-            ),
-            (
-                json!({"data": {"limits": "1000m"}}),
-                json!({"data": {"limits": "1"}}),
-                Some("/data/limits"),
-            ),
-            (
-                json!({"data": {"a": ""}}),
-                json!({"data": {"b": ""}}),
-                Some("/data/a"),
-            ),
-            (json!({"data": {}}), json!({}), None),
-            (json!({"data": null}), json!({"data": {"a": "1"}}), None),
-            (json!({"immutable": false}), json!({}), Some("/immutable")),
-            (json!({"status": {"x": 1}}), json!({}), None),
-        ],
-    );
+    #[rustfmt::skip]
+    let rows = vec![
+        (json!({"data": {"a": "1"}}), json!({"data": {"a": "1", "b": "2"}}), None),
+        (json!({"data": {"a": "1"}}), json!({"data": {"a": "2"}}), Some("/data/a")),
+        (json!({"data": {"a": "1"}}), json!({}), Some("/data")),
+        (json!({"data": {"a": "1000m"}}), json!({"data": {"a": "1"}}), Some("/data/a")),
+        (json!({"data": {"limits": "1000m"}}), json!({"data": {"limits": "1"}}), Some("/data/limits")),
+        (json!({"data": {"a": ""}}), json!({"data": {"b": ""}}), Some("/data/a")),
+        (json!({"data": {}}), json!({}), None),
+        (json!({"data": null}), json!({"data": {"a": "1"}}), None),
+        (json!({"immutable": false}), json!({}), Some("/immutable")),
+        (json!({"status": {"x": 1}}), json!({}), None),
+    ];
+    check("v1", "ConfigMap", rows);
 }
 
 #[test]
@@ -70,195 +48,129 @@ fn labels_and_annotations_count_but_no_other_metadata() {
     let manifest = json!({"metadata": {
         "labels": {"a/b": "1"}, "annotations": {"note": "", "deployment.kubernetes.io/revision": "3"},
         "finalizers": ["x"], "ownerReferences": [{"uid": "u"}], "generation": 3}});
-    check(
-        "v1",
-        "ConfigMap",
-        vec![
-            (
-                manifest.clone(),
-                json!({"metadata": {"labels": {"a/b": "1", "c": "2"}, "annotations": {"note": ""}}}),
-                None,
-            ),
-            (
-                manifest.clone(),
-                json!({"metadata": {"annotations": {"note": ""}}}),
-                Some("/metadata/labels/a~1b"),
-            ),
-            (
-                manifest,
-                json!({"metadata": {"labels": {"a/b": "1"}}}),
-                Some("/metadata/annotations/note"),
-            ),
-        ],
-    );
+    #[rustfmt::skip]
+    let rows = vec![
+        (manifest.clone(), json!({"metadata": {"labels": {"a/b": "1", "c": "2"}, "annotations": {"note": ""}}}), None),
+        (manifest.clone(), json!({"metadata": {"annotations": {"note": ""}}}), Some("/metadata/labels/a~1b")),
+        (manifest, json!({"metadata": {"labels": {"a/b": "1"}}}), Some("/metadata/annotations/note")),
+    ];
+    check("v1", "ConfigMap", rows);
 }
 
 #[test]
 fn secrets_are_compared_where_the_server_keeps_them() {
-    check(
-        "v1",
-        "Secret",
-        vec![
-            (
-                json!({"stringData": {"k": "v"}}),
-                json!({"data": {"k": "dg=="}}),
-                None,
-            ),
-            (
-                json!({"stringData": {"k": "v"}}),
-                json!({"data": {"k": "dw=="}}),
-                Some("/stringData/k"),
-            ),
-            (
-                json!({"stringData": {"k": "v"}}),
-                json!({}),
-                Some("/stringData/k"),
-            ),
-            (
-                json!({"data": {"k": "dw=="}, "stringData": {"k": "v"}}),
-                json!({"data": {"k": "dg=="}}),
-                None,
-            ),
-        ],
-    );
+    #[rustfmt::skip]
+    let rows = vec![
+        (json!({"stringData": {"k": "v"}}), json!({"data": {"k": "dg=="}}), None),
+        (json!({"stringData": {"k": "v"}}), json!({"data": {"k": "dw=="}}), Some("/stringData/k")),
+        (json!({"stringData": {"k": "v"}}), json!({}), Some("/stringData/k")),
+        (json!({"data": {"k": "dw=="}, "stringData": {"k": "v"}}), json!({"data": {"k": "dg=="}}), None),
+    ];
+    check("v1", "Secret", rows);
 }
 
 #[test]
 fn workloads() {
     let pod = |spec: Value| json!({"spec": {"template": {"spec": spec}}});
     let image = Some("/spec/template/spec/containers/0/image");
-    check(
-        "apps/v1",
-        "Deployment",
-        vec![
-            (
-                pod(json!({"containers": [{"name": "a", "image": "x"}]})),
-                pod(
-                    json!({"containers": [{"name": "sidecar"}, {"name": "a", "image": "x", "imagePullPolicy": "Always"}]}),
-                ),
-                None,
+    #[rustfmt::skip]
+    let rows = vec![
+        (
+            pod(json!({"containers": [{"name": "a", "image": "x"}]})),
+            pod(
+                json!({"containers": [{"name": "sidecar"}, {"name": "a", "image": "x", "imagePullPolicy": "Always"}]}),
             ),
-            (
-                pod(json!({"containers": [{"name": "a", "image": "x"}]})),
-                pod(json!({"containers": [{"name": "a", "image": "y"}]})),
-                image,
+            None,
+        ),
+        (
+            pod(json!({"containers": [{"name": "a", "image": "x"}]})),
+            pod(json!({"containers": [{"name": "a", "image": "y"}]})),
+            image,
+        ),
+        (
+            pod(
+                json!({"containers": [{"resources": {"limits": {"cpu": "1000m", "memory": 1024}}, "name": "a"}]}),
             ),
-            (
-                pod(
-                    json!({"containers": [{"resources": {"limits": {"cpu": "1000m", "memory": 1024}}, "name": "a"}]}),
-                ),
-                pod(
-                    json!({"containers": [{"resources": {"limits": {"cpu": "1", "memory": "1Ki"}}, "name": "a"}]}),
-                ),
-                None,
+            pod(
+                json!({"containers": [{"resources": {"limits": {"cpu": "1", "memory": "1Ki"}}, "name": "a"}]}),
             ),
-            (
-                pod(json!({"containers": [{"ports": [{"containerPort": 80}], "name": "a"}]})),
-                pod(
-                    json!({"containers": [{"ports": [{"containerPort": 80, "protocol": "TCP"}], "name": "a"}]}),
-                ),
-                None,
+            None,
+        ),
+        (
+            pod(json!({"containers": [{"ports": [{"containerPort": 80}], "name": "a"}]})),
+            pod(
+                json!({"containers": [{"ports": [{"containerPort": 80, "protocol": "TCP"}], "name": "a"}]}),
             ),
-            (
-                pod(json!({"containers": [{"args": ["a", "b"], "name": "a"}]})),
-                pod(json!({"containers": [{"args": ["b", "a"], "name": "a"}]})),
-                Some("/spec/template/spec/containers/0/args/0"),
+            None,
+        ),
+        (
+            pod(json!({"containers": [{"args": ["a", "b"], "name": "a"}]})),
+            pod(json!({"containers": [{"args": ["b", "a"], "name": "a"}]})),
+            Some("/spec/template/spec/containers/0/args/0"),
+        ),
+        (
+            pod(
+                json!({"containers": [{"env": [{"name": "A", "value": "1000m"}], "name": "a"}]}),
             ),
-            (
-                pod(
-                    json!({"containers": [{"env": [{"name": "A", "value": "1000m"}], "name": "a"}]}),
-                ),
-                pod(json!({"containers": [{"env": [{"name": "A", "value": "1"}], "name": "a"}]})),
-                Some("/spec/template/spec/containers/0/env/0/value"),
+            pod(json!({"containers": [{"env": [{"name": "A", "value": "1"}], "name": "a"}]})),
+            Some("/spec/template/spec/containers/0/env/0/value"),
+        ),
+        // With a repeated key, items can be compared only in order.
+        (
+            pod(
+                json!({"containers": [{"env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}], "name": "a"}]}),
             ),
-            // With a repeated key, items can be compared only in order.
-            (
-                pod(
-                    json!({"containers": [{"env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}], "name": "a"}]}),
-                ),
-                pod(
-                    json!({"containers": [{"env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}], "name": "a"}]}),
-                ),
-                None,
+            pod(
+                json!({"containers": [{"env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}], "name": "a"}]}),
             ),
-            (
-                json!({"spec": {"paused": false, "strategy": {}}}),
-                json!({"spec": {}}),
-                None,
-            ),
-            (
-                json!({"spec": {"replicas": 0}}),
-                json!({"spec": {"replicas": 1}}),
-                Some("/spec/replicas"),
-            ),
-            (
-                json!({"spec": {"template": {"metadata": {"creationTimestamp": null}}}}),
-                json!({"spec": {"template": {"metadata": {}}}}),
-                None,
-            ),
-        ],
-    );
+            None,
+        ),
+        (json!({"spec": {"paused": false, "strategy": {}}}), json!({"spec": {}}), None),
+        (json!({"spec": {"replicas": 0}}), json!({"spec": {"replicas": 1}}), Some("/spec/replicas")),
+        (
+            json!({"spec": {"template": {"metadata": {"creationTimestamp": null}}}}),
+            json!({"spec": {"template": {"metadata": {}}}}),
+            None,
+        ),
+    ];
+    check("apps/v1", "Deployment", rows);
 }
 
 #[test]
 fn services_and_selectors() {
-    check(
-        "v1",
-        "Service",
-        vec![
-            (
-                json!({"spec": {"selector": {"a": "1"}}}),
-                json!({"spec": {"selector": {"a": "1"}}}),
-                None,
-            ),
-            (
-                json!({"spec": {"selector": {"a": "1"}}}),
-                json!({"spec": {"selector": {"a": "1", "b": "2"}}}),
-                Some("/spec/selector/b"),
-            ),
-            (
-                json!({"spec": {"clusterIP": "", "ports": [{"port": 80}]}}),
-                json!({"spec": {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "protocol": "TCP", "targetPort": 80}]}}),
-                None,
-            ),
-            (
-                json!({"spec": {"publishNotReadyAddresses": false}}),
-                json!({"spec": {}}),
-                None,
-            ),
-        ],
-    );
+    #[rustfmt::skip]
+    let rows = vec![
+        (json!({"spec": {"selector": {"a": "1"}}}), json!({"spec": {"selector": {"a": "1"}}}), None),
+        (
+            json!({"spec": {"selector": {"a": "1"}}}),
+            json!({"spec": {"selector": {"a": "1", "b": "2"}}}),
+            Some("/spec/selector/b"),
+        ),
+        (
+            json!({"spec": {"clusterIP": "", "ports": [{"port": 80}]}}),
+            json!({"spec": {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "protocol": "TCP", "targetPort": 80}]}}),
+            None,
+        ),
+        (json!({"spec": {"publishNotReadyAddresses": false}}), json!({"spec": {}}), None),
+    ];
+    check("v1", "Service", rows);
 }
 
 #[test]
 fn nothing_is_known_of_custom_resources() {
-    check(
-        "example.com/v1",
-        "Thing",
-        vec![
-            (
-                json!({"spec": {"containers": [{"name": "a"}]}}),
-                json!({"spec": {"containers": [{"name": "a"}, {"name": "b"}]}}),
-                Some("/spec/containers"),
-            ),
-            (
-                json!({"spec": {"limits": "1000m"}}),
-                json!({"spec": {"limits": "1"}}),
-                Some("/spec/limits"),
-            ),
-            (
-                json!({"spec": {"paused": false}}),
-                json!({"spec": {}}),
-                Some("/spec/paused"),
-            ),
-            (json!({"spec": {"n": 1}}), json!({"spec": {"n": 1.0}}), None),
-            (
-                json!({"spec": {"n": 1}}),
-                json!({"spec": {"n": "1"}}),
-                Some("/spec/n"),
-            ),
-        ],
-    );
+    #[rustfmt::skip]
+    let rows = vec![
+        (
+            json!({"spec": {"containers": [{"name": "a"}]}}),
+            json!({"spec": {"containers": [{"name": "a"}, {"name": "b"}]}}),
+            Some("/spec/containers"),
+        ),
+        (json!({"spec": {"limits": "1000m"}}), json!({"spec": {"limits": "1"}}), Some("/spec/limits")),
+        (json!({"spec": {"paused": false}}), json!({"spec": {}}), Some("/spec/paused")),
+        (json!({"spec": {"n": 1}}), json!({"spec": {"n": 1.0}}), None),
+        (json!({"spec": {"n": 1}}), json!({"spec": {"n": "1"}}), Some("/spec/n")),
+    ];
+    check("example.com/v1", "Thing", rows);
 }
 
 #[test]

@@ -167,6 +167,7 @@ mod tests {
     fn the_table() {
         use ManifestReason::{FailedToTakeOver, NotTakenOver};
         use WhenToTakeOver::{Always, IfNoDiff, Never};
+        #[rustfmt::skip]
         let rows = [
             (Never, false, None, "1", Some(NotTakenOver)),
             (Never, true, Some("AppliedWork"), "2", Some(NotTakenOver)),
@@ -176,24 +177,12 @@ mod tests {
             (IfNoDiff, false, Some("Thing"), "1", Some(FailedToTakeOver)),
             (IfNoDiff, true, Some("Thing"), "1", None),
             (IfNoDiff, true, Some("Thing"), "2", Some(FailedToTakeOver)),
-            (
-                IfNoDiff,
-                true,
-                Some("AppliedWork"),
-                "1",
-                Some(FailedToTakeOver),
-            ),
+            (IfNoDiff, true, Some("AppliedWork"), "1", Some(FailedToTakeOver)),
             (Always, false, None, "1", None),
             (Always, false, None, "2", None),
             (Always, false, Some("Thing"), "1", Some(FailedToTakeOver)),
             (Always, true, Some("Thing"), "2", None),
-            (
-                Always,
-                true,
-                Some("AppliedWork"),
-                "1",
-                Some(FailedToTakeOver),
-            ),
+            (Always, true, Some("AppliedWork"), "1", Some(FailedToTakeOver)),
         ];
         for (when, share, owner, value, expected) in rows {
             assert_eq!(

@@ -63,6 +63,7 @@ pub fn wave(id: &ManifestId) -> u16 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
 
     #[test]
     fn rows() {
@@ -78,11 +79,7 @@ mod tests {
             ("example.com", "Service", LAST),
             ("", "Unheard", LAST),
         ] {
-            let id = ManifestId {
-                group: group.into(),
-                kind: kind.into(),
-                ..Default::default()
-            };
+            let id = id_for(&format!("{group}/v1"), kind);
             assert_eq!(wave(&id), expected, "{group}/{kind}");
         }
     }

@@ -322,16 +322,12 @@ fn pause(count: u32) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
     use windlass_api::conditions::ManifestReason;
     use windlass_cluster::clock;
 
     fn id() -> ManifestId {
-        ManifestId {
-            kind: "ConfigMap".into(),
-            version: "v1".into(),
-            name: "a".into(),
-            ..Default::default()
-        }
+        id_for("v1", "ConfigMap")
     }
 
     fn state(version: &str) -> (String, String) {
@@ -343,13 +339,7 @@ mod tests {
         let memory = Memory::default();
         memory.applied("w", &id(), state("1"), false, clock::monotonic());
         assert!(memory.is_clean(&id(), &state("1")));
-        assert!(memory.is_clean(
-            &ManifestId {
-                version: "v2".into(),
-                ..id()
-            },
-            &state("1")
-        ));
+        assert!(memory.is_clean(&id_for("v2", "ConfigMap"), &state("1")));
         assert!(!memory.is_clean(&id(), &state("2")));
         memory.forget(&id());
         assert!(!memory.is_clean(&id(), &state("1")));

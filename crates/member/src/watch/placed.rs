@@ -426,6 +426,7 @@ fn without_status(object: &DynamicObject) -> Vec<(&String, &Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::id_for;
     use serde_json::json;
 
     fn change(old: Value, new: Value) -> Change<DynamicObject> {
@@ -443,12 +444,7 @@ mod tests {
 
     #[test]
     fn only_news_wake() {
-        let deployment = ManifestId {
-            group: "apps".into(),
-            version: "v1".into(),
-            kind: "Deployment".into(),
-            ..Default::default()
-        };
+        let deployment = id_for("apps/v1", "Deployment");
         let object = |generation: i64, label: &str, replicas: i64, available: i64, note: &str| {
             json!({"metadata": {"name": "a", "generation": generation, "labels": {"l": label}},
                    "spec": {"replicas": replicas},
@@ -468,12 +464,7 @@ mod tests {
                 "{new}"
             );
         }
-        let site = ManifestId {
-            group: "example.com".into(),
-            version: "v1alpha1".into(),
-            kind: "Site".into(),
-            ..Default::default()
-        };
+        let site = id_for("example.com/v1alpha1", "Site");
         let says = |type_: &str, status: &str, message: &str, seen: &str| {
             json!({"metadata": {"name": "a", "generation": 1}, "status": {"lastSeen": seen, "conditions": [
                 {"type": type_, "status": status, "reason": "R", "message": message}]}})
@@ -485,35 +476,17 @@ mod tests {
             object
         };
         let silent = || json!({"metadata": {"name": "a", "generation": 1}});
-        for (old, new, expected) in [
-            (
-                waits(),
-                says("Ready", "False", "1 of 2", "12:01"),
-                Impact::Nothing,
-            ),
-            (
-                waits(),
-                says("Ready", "False", "2 of 2", "12:00"),
-                Impact::Message,
-            ),
+        #[rustfmt::skip]
+        let rows = [
+            (waits(), says("Ready", "False", "1 of 2", "12:01"), Impact::Nothing),
+            (waits(), says("Ready", "False", "2 of 2", "12:00"), Impact::Message),
             (waits(), because("Slow", "2 of 2"), Impact::State),
-            (
-                waits(),
-                says("Ready", "True", "1 of 2", "12:00"),
-                Impact::State,
-            ),
-            (
-                waits(),
-                says("Stalled", "True", "1 of 2", "12:00"),
-                Impact::State,
-            ),
+            (waits(), says("Ready", "True", "1 of 2", "12:00"), Impact::State),
+            (waits(), says("Stalled", "True", "1 of 2", "12:00"), Impact::State),
             (silent(), waits(), Impact::State),
-            (
-                silent(),
-                says("Synced", "False", "", "12:00"),
-                Impact::Nothing,
-            ),
-        ] {
+            (silent(), says("Synced", "False", "", "12:00"), Impact::Nothing),
+        ];
+        for (old, new, expected) in rows {
             let row = format!("{old} to {new}");
             assert_eq!(
                 impact(&site, &change(old, new), placed()),
@@ -521,11 +494,7 @@ mod tests {
                 "{row}"
             );
         }
-        let config = ManifestId {
-            version: "v1".into(),
-            kind: "ConfigMap".into(),
-            ..Default::default()
-        };
+        let config = id_for("v1", "ConfigMap");
         let data = |value: &str| json!({"metadata": {"name": "a"}, "data": {"k": value}});
         for (value, expected) in [("2", Impact::State), ("1", Impact::Nothing)] {
             let change = change(data("1"), data(value));
@@ -546,12 +515,7 @@ mod tests {
             own: DashMap::new(),
             mirrors: DashSet::new(),
         };
-        let site = ManifestId {
-            group: "example.com".into(),
-            version: "v1".into(),
-            kind: "Site".into(),
-            ..Default::default()
-        };
+        let site = id_for("example.com/v1", "Site");
         let waits = |reason: &str, message: &str| {
             json!({"metadata": {"name": "a", "generation": 1}, "status": {"conditions": [
                 {"type": "Ready", "status": "False", "reason": reason, "message": message}]}})
