@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn repeated_keys_are_told_from_the_answer() {
+    fn duplicate_key_errors_are_recognized() {
         let text = "failed to create typed patch object: .spec.env: duplicate entries for key [name=\"A\"]";
         assert!(repeats_a_key(&ApiError::transient(text)));
         assert!(repeats_a_key(&ApiError::Rejected(text.into())));

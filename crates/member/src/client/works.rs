@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whose_an_applied_work_is() {
+    fn applied_work_of_another_member_name_is_rejected() {
         let told = |namespace: &str| {
             let spec = AppliedWorkSpec {
                 work_name: "web-work".into(),

@@ -14,7 +14,7 @@ fn claim(hub: &str, session: &str) -> Claim {
 }
 
 #[test]
-fn the_table() {
+fn verdict_depends_on_the_claims_hub_and_session() {
     let contested = Claim {
         contested_by: Some("p1".into()),
         ..claim("hub", "p2")
@@ -47,7 +47,7 @@ fn the_table() {
 }
 
 #[test]
-fn people_are_told_whose_it_is_and_what_to_do() {
+fn refusal_names_the_other_hub_and_the_next_command() {
     let me = Me {
         hub: "hub",
         session: "p1",
@@ -78,7 +78,7 @@ fn people_are_told_whose_it_is_and_what_to_do() {
 }
 
 #[test]
-fn a_claim_is_read_as_it_was_written() {
+fn claim_round_trips_through_an_applied_work() {
     let full = Claim {
         server: Some("https://a".into()),
         contested_by: Some("p2".into()),
@@ -239,7 +239,7 @@ proptest! {
     }
 
     #[test]
-    fn two_copies_stop_after_a_few_writes(events in events()) {
+    fn two_copies_of_a_hub_stop_after_a_few_writes(events in events()) {
         let mut history = play(&events, 2);
         history.begin(0);
         history.begin(1);

@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_kubeconfig_is_one_that_the_hub_accepts() {
+    fn generated_kubeconfig_passes_the_hubs_parser() {
         let full = Endpoint {
             ca_data: Some("Y2E=".into()),
             tls_server_name: Some("kubernetes".into()),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_stored_is_good_for_a_month() {
+    fn stored_token_must_last_sixty_days_or_never_expire() {
         let at = |days: i64| Timestamp::from_second(days * DAY).unwrap();
         let token = |days| Token {
             secret: "t".into(),
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clusters_clock_does_not_matter_to_a_token() {
+    fn token_expiry_ignores_clock_skew() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let (day, now) = (86_400, 1_000_000);
         #[rustfmt::skip]
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_renewed_at_half_its_life() {
+    fn token_is_renewed_after_half_its_lifetime() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let token = Token {
             secret: "t".into(),

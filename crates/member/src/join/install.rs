@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_no_placement_may_have() {
+    fn hubs_own_account_policy_and_crds_are_reserved() {
         const RBAC: &str = "rbac.authorization.k8s.io/v1";
         const CRD: &str = "apiextensions.k8s.io/v1";
         const ADMISSION: &str = "admissionregistration.k8s.io/v1";

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_say_what_to_do_and_hold_no_secret() {
+    fn apply_errors_give_advice_and_omit_secret_values() {
         let typed = "failed to create typed patch object (n/a; /v1, Kind=Secret): .data.k: expected string, got 12345";
         let rows = [
             (

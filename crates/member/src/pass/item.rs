@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_of_two_counts() {
+    fn second_manifest_for_the_same_object_is_a_duplicate() {
         let object = |version: &str, name: &str| {
             Arc::new(Manifest::of_snapshot(
                 json!({"apiVersion": format!("example.com/{version}"), "kind": "Thing",
@@ -434,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_hub_stands_on_is_refused_and_the_rest_is_not() {
+    fn hubs_own_cluster_role_cannot_be_placed() {
         let role = |name: &str| {
             Arc::new(Manifest::of_snapshot(
                 json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",

@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dropped_object_is_named_only_if_it_is_in_the_way() {
+    fn apply_error_names_a_dropped_object_only_if_it_conflicts() {
         let port = |port| {
             format!(
                 "spec.ports[0].nodePort: Invalid value: {port}: provided port is already allocated"

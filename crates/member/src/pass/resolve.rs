@@ -98,7 +98,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_crd_defines_the_versions_that_it_serves() {
+    fn crd_defines_a_kind_only_in_served_versions() {
         let crd = Manifest::of_snapshot(json!({
             "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
             "metadata": {"name": "things.example.com"},

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_placement_adds_missing_labels_and_changes_none() {
+    fn sharing_a_namespace_adds_labels_but_overwrites_none() {
         let wanted = labelled(&[("team", "b"), ("mesh", "on")]);
         let shared = labelled(&[("team", "a")]).shared(&wanted, "b");
         assert_eq!(
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_added_label_follows_the_manifest() {
+    fn added_namespace_label_is_updated_and_removed_with_its_manifest() {
         let owned = labelled(&[("team", "a")]);
         let shared = owned.clone().shared(&labelled(&[("mesh", "on")]), "b");
         assert_eq!(shared.clone().shared(&Metadata::default(), "b"), owned);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_removes_additions_of_a_placement_that_has_left() {
+    fn namespace_owner_removes_labels_of_a_departed_placement() {
         let mut live = Metadata::default().shared(&labelled(&[("mesh", "on"), ("team", "a")]), "b");
         let owned = labelled(&[("team", "a")]);
         live.withdraw(&owned, |work| work == "c");

@@ -300,7 +300,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn objects_that_would_be_missed_keep_their_namespace() {
+    fn foreign_and_kept_objects_block_namespace_deletion() {
         use Weight::{Foreign, Nothing, Placed, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kind_of_a_crd_in_a_version_that_is_served() {
+    fn crd_kind_uses_a_served_version() {
         let crd = |versions: Value| -> DynamicObject {
             serde_json::from_value(json!({"metadata": {"name": "things.example.com"}, "spec": {
                 "group": "example.com", "names": {"kind": "Thing", "plural": "things"}, "versions": versions}}))

@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_owner_moves() {
+    fn move_patch_replaces_only_the_source_owner_reference() {
         let work = |name: &str, uid: &str| {
             let mut work = AppliedWork::new(name, Default::default());
             work.metadata.uid = Some(uid.into());

@@ -34,7 +34,7 @@ fn texts(paths: &[Path]) -> Vec<String> {
 }
 
 #[test]
-fn an_item_is_obsolete_if_an_author_has_put_it_in_the_place_of_ours() {
+fn list_item_that_replaced_a_manifest_item_is_obsolete() {
     let item = r#"k:{"name":"old"}"#;
     let only_item = json!({"f:containers": {item: {".": {}, "f:name": {}}}});
     let more = json!({"f:hostname": {}, "f:containers": {item: {".": {}, "f:name": {}}}});
@@ -69,7 +69,7 @@ fn an_item_is_obsolete_if_an_author_has_put_it_in_the_place_of_ours() {
 }
 
 #[test]
-fn only_keys_that_the_hub_has_applied_are_removed_from_data() {
+fn only_data_keys_applied_by_the_hub_are_removed() {
     let entries = [
         entry(
             FIELD_MANAGER,
@@ -96,7 +96,7 @@ fn only_keys_that_the_hub_has_applied_are_removed_from_data() {
 }
 
 #[test]
-fn a_shared_key_is_removed_only_if_a_new_manifest_drops_it_and_no_controller_owns_it() {
+fn dropped_shared_key_is_removed_unless_a_controller_owns_it() {
     let key = json!({"f:data": {"f:key": {}}});
     for (other, is_outdated, is_obsolete) in [
         ("kubectl", true, true),
@@ -114,7 +114,7 @@ fn a_shared_key_is_removed_only_if_a_new_manifest_drops_it_and_no_controller_own
 }
 
 #[test]
-fn a_trial_sets_the_manifest_and_keeps_the_other_additions() {
+fn trial_patch_applies_the_manifest_and_keeps_other_additions() {
     let manifest = json!({"containers": [{"name": "c", "probe": {"tcpSocket": {}}}]});
     let live = json!({"metadata": {},
         "containers": [{"name": "c", "probe": {"httpGet": {}, "periodSeconds": 1}}, {"name": "sidecar"}]});

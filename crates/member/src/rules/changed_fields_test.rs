@@ -75,7 +75,7 @@ fn values_of_secrets_are_redacted() {
 }
 
 #[test]
-fn long_lists_and_values_say_how_much_is_left_out() {
+fn truncated_lists_and_values_report_the_omitted_amount() {
     let found = full(
         "Pod",
         json!({"l": vec!["é".repeat(150); 130]}),
@@ -89,7 +89,7 @@ fn long_lists_and_values_say_how_much_is_left_out() {
 }
 
 #[test]
-fn an_estimate_keeps_defaults_and_replaces_atomic_maps() {
+fn apply_estimate_keeps_defaults_and_replaces_atomic_maps() {
     let of = manifest(
         "Service",
         json!({"spec": {"selector": {"a": "1"}, "type": "NodePort"}}),
@@ -105,7 +105,7 @@ fn an_estimate_keeps_defaults_and_replaces_atomic_maps() {
 
 /// The hash is from an object that KubeFleet's agent has applied.
 #[test]
-fn the_hash_of_an_agent_is_recognized() {
+fn manifest_hash_matches_that_of_kubefleets_agent() {
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "spec": {"finalizers": ["kubernetes"]},
         "metadata": {"name": "bank", "labels": {"app": "bank", "kubernetes.io/metadata.name": "bank"}}});
     assert!(

@@ -124,7 +124,7 @@ fn documented() -> Vec<Vec<&'static str>> {
 }
 
 #[test]
-fn each_row_of_the_table_holds() {
+fn decisions_match_the_table_in_the_module_docs() {
     let rows: Vec<Row> = wanted_rows().into_iter().chain(unwanted_rows()).collect();
     let documented = documented();
     assert_eq!(documented.len(), rows.len());
@@ -146,7 +146,7 @@ fn each_row_of_the_table_holds() {
 
 /// Which owners each policy excludes.
 #[test]
-fn who_loses_an_object() {
+fn adoption_policy_limits_which_objects_are_adopted() {
     use Adoption::{Always, Never, Shared, Unowned};
     for (ownership, least) in [
         (Ownership::Unowned, Unowned),
@@ -166,7 +166,7 @@ fn who_loses_an_object() {
 
 /// To compare an object costs much more than to decide.
 #[test]
-fn only_what_is_ours_or_must_be_equal_is_compared() {
+fn content_is_compared_only_if_the_decision_needs_it() {
     let unasked = || -> Content { panic!("nobody needs to know") };
     for ownership in [Ownership::Unmarked, Ownership::Taken, Ownership::Rivals] {
         let _ = decide(object(ownership), PRESENT, unasked);

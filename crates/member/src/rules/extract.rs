@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_we_own_is_the_manifest() {
+    fn extracted_manifest_contains_only_fields_that_the_hub_owns() {
         // What it is about; what we own; what others own; the live object; the manifest.
         let rows = [
             (
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn of_metadata_our_marks_are_left_out() {
+    fn extracted_metadata_omits_the_hubs_labels_and_annotations() {
         let fields = json!({"f:data": {}, "f:metadata": {
             "f:labels": {"f:app": {}, "f:windlass.dev/placed": {}},
             "f:annotations": {"f:kubernetes-fleet.io/spec-hash": {}},
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_we_did_not_apply_has_no_manifest() {
+    fn object_not_applied_by_the_hub_yields_no_manifest() {
         let data = json!({"f:data": {}});
         let (others, status) = (
             entry("kubectl", None, &data),

@@ -234,7 +234,7 @@ mod tests {
     const WEBHOOKS: &str = "admissionregistration.k8s.io/v1 MutatingWebhookConfiguration";
 
     #[test]
-    fn placeholders_are_left_to_the_cluster_and_other_empty_values_are_not() {
+    fn placeholders_are_omitted_but_other_empty_values_are_sent() {
         let role = "rbac.authorization.k8s.io/v1 ClusterRole";
         let hook = |config: Value| json!({"webhooks": [{"name": "a", "clientConfig": config}]});
         let ca = |value: Value| hook(json!({"caBundle": value}));
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn expressions_that_aks_has_added_stay() {
+    fn webhook_selector_keeps_expressions_added_by_aks() {
         let hooks = |keys: &[&str]| {
             let expressions: Vec<Value> = keys.iter().map(|key| json!({"key": key})).collect();
             json!({"webhooks": [{"name": "a", "namespaceSelector": {"matchExpressions": expressions}}]})

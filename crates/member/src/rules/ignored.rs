@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_sent_for_fields_that_are_left_to_the_cluster() {
+    fn ignored_fields_are_sent_with_their_live_values() {
         #[rustfmt::skip]
         let rows = [
             (
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn items_are_found_by_their_keys() {
+    fn ignore_rules_match_list_items_by_merge_key() {
         use Extent::{All, InManifest};
         let app = |image: &str| json!([{"name": "app", "image": image}]);
         let both =
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_covers_no_other_item_and_no_entries_of_others() {
+    fn ignore_rules_skip_unrelated_list_items_and_map_entries() {
         let object = json!({"apiVersion": "v1", "kind": "Pod", "containers": [{"name": "new", "image": "1"}],
             "filled": {"k": "new"}, "empty": {"k": "new"}});
         let live = json!({"containers": [{"name": "sidecar", "image": "s"}], "filled": {"k": "old"}, "empty": {},

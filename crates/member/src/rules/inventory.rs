@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_has_one_entry_whatever_its_version() {
+    fn inventory_has_one_entry_per_object_across_api_versions() {
         let mut inventory = of(&["a", "b"]);
         inventory.record(
             5,
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_noted_is_not_noted_again() {
+    fn recording_an_identical_entry_reports_no_change() {
         let mut inventory = of(&["a"]);
         for (about, name, origin, expected) in [
             ("it is", "a", Origin::Created, false),
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_gone_is_forgotten() {
+    fn removed_objects_leave_the_inventory() {
         let inventory = of(&["a", "b", "c"]).without(&[id("b")]);
         assert_eq!(names(inventory.entries()), ["a", "c"]);
         assert!(inventory.get(&id("b")).is_none() && inventory.get(&id("c")).is_some());
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn origins_of_objects_that_do_not_exist() {
+    fn missing_new_or_adopted_object_is_recorded_as_created() {
         let entry = |origin| AppliedResourceMeta {
             origin,
             ..Default::default()
@@ -245,7 +245,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn surplus_and_wanted_make_up_the_whole(all in proptest::collection::btree_set("[a-f]", 0..6),
+        fn surplus_is_the_inventory_minus_the_desired_objects(all in proptest::collection::btree_set("[a-f]", 0..6),
                                                 wanted in proptest::collection::btree_set("[a-f]", 0..6)) {
             let inventory = of(&all.iter().map(String::as_str).collect::<Vec<_>>());
             let ids: Vec<ManifestId> = wanted.iter().map(|name| id(name)).collect();

@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_counts_only_for_what_has_run() {
+    fn recorded_job_state_applies_only_to_the_job_that_ran() {
         let job = |ttl: Option<u8>, template: &str| {
             Manifest::of_snapshot(
                 json!({"apiVersion": "batch/v1", "kind": "Job", "spec": {"ttlSecondsAfterFinished": ttl, "template": template}}),

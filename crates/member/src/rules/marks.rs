@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent() {
+    fn prepared_object_drops_server_fields_and_gains_an_owner() {
         let manifest = Manifest::of_snapshot(json!({
             "apiVersion": "v1", "kind": "ConfigMap", "data": {"k": "v"}, "status": {"x": 1},
             "metadata": {"name": "a", "namespace": "n", "uid": "1", "resourceVersion": "1", "labels": null,
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn whose_an_object_is() {
+    fn ownership_follows_owner_references_and_the_recorded_uid() {
         let (us, them, dead, thing) = (
             ("AppliedWork", "us"),
             ("AppliedWork", "them"),
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn a_released_object_bears_no_trace() {
+    fn release_removes_the_hubs_owner_label_and_field_manager() {
         let manifest = Manifest::of_snapshot(json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "labels": {"l": "1"}}}));
         let mut live = prepared(&manifest, &work()).unwrap();

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_others_stay_and_ours_follow_the_template() {
+    fn merge_updates_applied_fields_and_keeps_foreign_fields() {
         let last = json!({"a": 1, "b": {"x": 1, "y": 2}, "l": [1]});
         let live = json!({"a": 1, "b": {"x": 1, "y": 2, "other": 9}, "l": [1, 2], "theirs": true, "status": {"n": 1}});
         let wanted = json!({"b": {"x": 5}, "l": [3]});
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn owners_and_finalizers_of_others_stay() {
+    fn merge_keeps_foreign_owners_and_finalizers() {
         let live =
             json!({"metadata": {"finalizers": ["theirs"], "ownerReferences": [{"uid": "1"}]}});
         let wanted =
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_record_holds_what_was_wanted_unless_it_is_too_large() {
+    fn last_applied_annotation_holds_the_manifest_unless_too_large() {
         let wanted = json!({"data": {"k": "v"}, "metadata": {"annotations": {"a": "1"}}});
         let sent = recorded(wanted.clone());
         let record = sent["metadata"]["annotations"][labels::LAST_APPLIED]

@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn updates_of_the_agent_become_one_apply() {
+    fn migration_merges_the_agents_updates_into_one_apply_entry() {
         let mut status = entry(FIELD_MANAGER, "Update", json!({"f:status": {}}));
         status["subresource"] = json!("status");
         let live = object(json!([
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn of_what_was_there_before_only_what_the_agent_applied_moves() {
+    fn migration_moves_only_last_applied_fields_from_before_first_apply() {
         let fields = json!({
             "f:data": {".": {}, "f:mine": {}, "f:other": {}},
             "f:list": {"k:{\"name\":\"a\"}": {".": {}, "f:name": {}, "f:x": {}}, "k:{\"name\":\"b\"}": {".": {}}},
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn of_what_is_taken_over_the_fields_of_the_manifest_move() {
+    fn takeover_moves_the_manifests_fields_to_the_hub() {
         let manifest = json!({"data": {"a": "1", "b": "1"}});
         let mut scale = entry("autoscaler", "Update", json!({"f:data": {"f:a": {}}}));
         scale["subresource"] = json!("scale");
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn owners_that_are_no_more_are_dropped() {
+    fn migration_removes_references_to_deleted_owners() {
         let mut live = object(json!([]));
         let owners = json!([{"apiVersion": "v1", "kind": "AppliedWork", "name": "w", "uid": "dead"},
                             {"apiVersion": "v1", "kind": "Thing", "name": "t", "uid": "alive"}]);
@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn what_named_managers_own_is_reclaimed() {
+    fn reclaim_takes_the_fields_of_the_selected_managers() {
         let live = object(json!([
             entry("kubectl-edit", "Update", data("f:a")),
             entry(FIELD_MANAGER, "Apply", data("f:b")),
@@ -432,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_to_move() {
+    fn migration_returns_no_patch_if_no_field_moves() {
         let applied = entry(FIELD_MANAGER, "Apply", data("f:a"));
         assert_eq!(
             patch(&object(json!([applied, entry("x", "Update", data("f:b"))]))),
@@ -458,7 +458,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_union_is_one(a in fields(), b in fields(), c in fields()) {
+        fn field_set_union_is_idempotent_commutative_and_associative(a in fields(), b in fields(), c in fields()) {
             prop_assert_eq!(united(&a, &a), a.clone());
             prop_assert_eq!(united(&a, &b), united(&b, &a));
             prop_assert_eq!(united(&united(&a, &b), &c), united(&a, &united(&b, &c)));

@@ -191,7 +191,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn keys_are_known_for_builtin_kinds_only() {
+    fn merge_keys_are_known_only_for_builtin_kinds() {
         let (service, deployment, custom) = (
             id_for("v1", "Service"),
             id_for("apps/v1", "Deployment"),
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn identities_are_unique_or_none() {
+    fn duplicate_or_missing_merge_keys_yield_no_identities() {
         let keys = ["port", "protocol"];
         let items = |list: Value| list.as_array().cloned().unwrap();
         let udp = json!([{"port": 1}, {"port": 1, "protocol": "UDP"}]);

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_every_write_changes_is_a_stamp() {
+    fn dry_run_ignores_only_fields_that_every_write_changes() {
         let at = |time: &str| json!({"annotations": {"at": time}});
         let env = |time: &str| json!({"env": [{"name": "AT", "value": time}, {"name": "A"}]});
         let image = |name: &str| json!({"image": name});

@@ -26,7 +26,7 @@ fn check(api_version: &str, kind: &str, rows: Vec<(Value, Value, Option<&str>)>)
 }
 
 #[test]
-fn plain_data_is_compared_exactly() {
+fn config_map_values_are_compared_exactly() {
     #[rustfmt::skip]
     let rows = vec![
         (json!({"data": {"a": "1"}}), json!({"data": {"a": "1", "b": "2"}}), None),
@@ -44,7 +44,7 @@ fn plain_data_is_compared_exactly() {
 }
 
 #[test]
-fn labels_and_annotations_count_but_no_other_metadata() {
+fn metadata_comparison_covers_only_labels_and_annotations() {
     let manifest = json!({"metadata": {
         "labels": {"a/b": "1"}, "annotations": {"note": "", "deployment.kubernetes.io/revision": "3"},
         "finalizers": ["x"], "ownerReferences": [{"uid": "u"}], "generation": 3}});
@@ -58,7 +58,7 @@ fn labels_and_annotations_count_but_no_other_metadata() {
 }
 
 #[test]
-fn secrets_are_compared_where_the_server_keeps_them() {
+fn secret_string_data_is_compared_with_data() {
     #[rustfmt::skip]
     let rows = vec![
         (json!({"stringData": {"k": "v"}}), json!({"data": {"k": "dg=="}}), None),
@@ -70,7 +70,7 @@ fn secrets_are_compared_where_the_server_keeps_them() {
 }
 
 #[test]
-fn workloads() {
+fn workload_comparison_ignores_defaults_sidecars_and_quantity_formats() {
     let pod = |spec: Value| json!({"spec": {"template": {"spec": spec}}});
     let image = Some("/spec/template/spec/containers/0/image");
     #[rustfmt::skip]
@@ -137,7 +137,7 @@ fn workloads() {
 }
 
 #[test]
-fn services_and_selectors() {
+fn service_comparison_ignores_defaults_but_not_extra_selector_keys() {
     #[rustfmt::skip]
     let rows = vec![
         (json!({"spec": {"selector": {"a": "1"}}}), json!({"spec": {"selector": {"a": "1"}}}), None),
@@ -157,7 +157,7 @@ fn services_and_selectors() {
 }
 
 #[test]
-fn nothing_is_known_of_custom_resources() {
+fn custom_resources_are_compared_without_schema_rules() {
     #[rustfmt::skip]
     let rows = vec![
         (
@@ -174,7 +174,7 @@ fn nothing_is_known_of_custom_resources() {
 }
 
 #[test]
-fn all_differences_are_told_in_order() {
+fn all_differences_are_reported_in_order() {
     let manifest = manifest(
         "v1",
         "ConfigMap",
@@ -223,19 +223,19 @@ fn with_extras(value: &Value) -> Value {
 
 proptest! {
     #[test]
-    fn every_object_covers_itself(spec in tree(), builtin in any::<bool>()) {
+    fn object_never_differs_from_itself(spec in tree(), builtin in any::<bool>()) {
         let version = if builtin { "apps/v1" } else { "example.com/v1" };
         prop_assert_eq!(first(version, "Thing", json!({"spec": spec.clone()}), json!({"spec": spec})), None);
     }
 
     #[test]
-    fn what_the_server_adds_does_not_matter(spec in tree()) {
+    fn extra_live_fields_are_not_differences(spec in tree()) {
         let live = json!({"spec": with_extras(&spec)});
         prop_assert_eq!(first("example.com/v1", "Thing", json!({"spec": spec}), live), None);
     }
 
     #[test]
-    fn a_changed_scalar_is_always_seen(spec in tree(), value in any::<i32>()) {
+    fn changed_scalar_is_always_detected(spec in tree(), value in any::<i32>()) {
         let wanted = json!({"spec": {"x": value, "y": spec.clone()}});
         let live = json!({"spec": {"x": i64::from(value) + 1, "y": spec}});
         let found = first("apps/v1", "Thing", wanted, live);

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table() {
+    fn takeover_depends_on_policy_owner_and_content() {
         use ManifestReason::{FailedToTakeOver, NotTakenOver};
         use WhenToTakeOver::{Always, IfNoDiff, Never};
         #[rustfmt::skip]
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn an_applied_work_that_is_no_more_owns_nothing() {
+    fn deleted_applied_work_does_not_block_a_takeover() {
         assert_eq!(
             verdict(
                 WhenToTakeOver::Always,

@@ -66,7 +66,7 @@ mod tests {
     use crate::testing::id_for;
 
     #[test]
-    fn rows() {
+    fn kinds_are_applied_after_their_dependencies() {
         for (group, kind, expected) in [
             ("", "Namespace", 0),
             ("", "ServiceAccount", 1),

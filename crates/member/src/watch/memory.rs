@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_is_clean_until_its_version_changes() {
+    fn applied_object_is_clean_until_its_resource_version_changes() {
         let memory = Memory::default();
         memory.applied("w", &id(), state("1"), false, clock::monotonic());
         assert!(memory.is_clean(&id(), &state("1")));
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_wait_longer_each_time_and_only_for_the_same_desired_state() {
+    fn retry_delay_doubles_until_the_desired_state_changes() {
         let (memory, now) = (Memory::default(), clock::monotonic());
         let (one, other) = (Digest::of_bytes(b"1"), Digest::of_bytes(b"2"));
         let problem = Problem {
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn the_failure_of_one_work_is_not_that_of_another() {
+    fn failures_are_tracked_per_work() {
         let (memory, now) = (Memory::default(), clock::monotonic());
         let same = Digest::of_bytes(b"1");
         let problem = Problem {
@@ -417,7 +417,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quarrel_slows_down_and_ends() {
+    fn revert_backoff_doubles_and_resets_after_a_quiet_period() {
         let (memory, now) = (Memory::default(), clock::monotonic());
         assert_eq!(memory.revert_backoff(&id(), now), None);
         memory.applied("w", &id(), state("1"), true, now);

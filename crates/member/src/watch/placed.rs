@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn only_news_wake() {
+    fn only_relevant_changes_wake_the_owner() {
         let deployment = id_for("apps/v1", "Deployment");
         let object = |generation: i64, label: &str, replicas: i64, available: i64, note: &str| {
             json!({"metadata": {"name": "a", "generation": generation, "labels": {"l": label}},
@@ -503,7 +503,7 @@ mod tests {
     }
 
     #[test]
-    fn who_hears_other_words_alone_can_wait() {
+    fn message_only_change_wakes_the_owner_after_a_delay() {
         let (told, woken) = std::sync::mpsc::channel();
         let listener = Listener {
             scope: Scope {
@@ -536,7 +536,7 @@ mod tests {
     }
 
     #[test]
-    fn records_are_trimmed_but_seen() {
+    fn cache_drops_the_content_of_last_applied_annotations() {
         let mut object: DynamicObject = serde_json::from_value(json!({"metadata": {"name": "a", "annotations": {
             "kubectl.kubernetes.io/last-applied-configuration": "{}", labels::LAST_APPLIED: "{}", "mine": "1"}}}))
         .unwrap();

@@ -57,7 +57,7 @@ impl Bench {
 }
 
 #[test]
-fn checks_slow_down() {
+fn delay_between_checks_grows() {
     let seconds = |result: Option<Diagnosis>, rounds| {
         let mut bench = Bench::waiting();
         let all = (0..rounds).filter_map(|_| bench.round(Some(result.clone())));
@@ -71,7 +71,7 @@ fn checks_slow_down() {
 }
 
 #[test]
-fn another_exit_code_waits_but_another_cause_does_not() {
+fn new_cause_is_reported_sooner_than_a_new_exit_code() {
     let mut bench = Bench::waiting();
     bench.round(Some(crash(1)));
     let mut second = 0;
