@@ -6,34 +6,16 @@
 //! up to date, so a settled cluster costs no request. Watches on the placed objects, filtered by a label, wake the
 //! caller when one of them changes.
 //!
-//! | module | purpose |
-//! |---|---|
-//! | [`manifest`], [`object`] | reads objects from a snapshot, and prepares them for sending |
-//! | [`waves`] | the order |
-//! | [`compare`], [`schema`], [`quantity`] | whether a live object contains everything in a manifest |
-//! | [`diff`], `stamps` | the fields that differ, with their values |
-//! | [`ignored`], `filled`, `field_path` | fields that are left to the cluster |
-//! | `jobs` | Jobs that run once |
-//! | [`decision`] | what happens to an object: the one table for the hub, components and Runtimes |
-//! | [`takeover`], [`ownership`], `additions`, [`merge`] | objects that others created, fields that others own |
-//! | [`extract`] | the manifest from which a live object was made |
-//! | [`inventory`] | the objects that were applied or are about to be |
-//! | [`revision`] | the version and placement of these objects, and whether the hub knows them |
-//! | [`availability`], [`report`] | their status |
-//! | `causes` | why workloads are not available |
-//! | [`member`], [`watches`], `unmarked`, [`memory`] | the connection, and the state in memory |
-//! | [`applier`] | applies one object, for the hub or a component |
-//! | [`deliver`], `resolve`, `inspect`, `drift`, `replace_jobs`, `apply`, `overwrite`, `share`, `prune` | one pass |
-//! | `report_diff`, [`preview`] | passes that write nothing |
-//! | [`remove`], [`contents`] | removal, and what blocks it |
-//! | [`demand`], `hand_over` | what other placements want, and how they get it |
-//! | `writer` | sends all writes; deletes a placed object only with a permit |
-//! | [`release`] | releases objects that stay, and checks them afterwards |
-//! | [`claim`] | which hub may write |
-//! | [`regroup`] | moves objects between AppliedWorks when a cluster changes its delivery mode |
-//! | [`install`], [`credentials`] | the requirements for joining |
+//! [`Member`] is a facade. Each folder calls only those below it in this table:
 //!
-//! The modules of the first half are pure.
+//! | folder | job | public modules |
+//! |---|---|---|
+//! | `pass` | one pass over a placement | [`deliver`], [`outcome`], [`preview`], [`report`] |
+//! | `removal` | deletes, releases and moves objects | [`remove`], [`release`], [`regroup`], [`demand`], [`contents`] |
+//! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
+//! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
+//! | `watch` | watches, and the state in memory | [`watches`], [`memory`] |
+//! | `rules` | pure decisions about one object | [`decision`], [`object`], [`compare`], [`diff`] and others |
 
 mod client;
 mod join;

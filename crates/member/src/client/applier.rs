@@ -21,7 +21,7 @@ use crate::rules::{merge, ownership};
 pub enum Refusal {
     /// The server's answer.
     Answer(ApiError),
-    /// The object has changed since it was read. The next look sees the change.
+    /// The object has changed since it was read. The next pass sees the change.
     Raced,
 }
 
@@ -47,7 +47,7 @@ pub struct Application<'a> {
     pub force: bool,
 }
 
-/// See the module. Clones share the connection.
+/// Applies objects under one field manager. Clones share the connection.
 #[derive(Clone)]
 pub struct Applier {
     writer: Writer,

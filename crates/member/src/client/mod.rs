@@ -1,4 +1,4 @@
-//! Requests to the cluster.
+//! The connection to the cluster, and its AppliedWorks. All writes of the engine use [`writer`] or [`applier`].
 
 pub mod applier;
 pub(crate) mod connection;

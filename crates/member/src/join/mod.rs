@@ -1,4 +1,4 @@
-//! Membership of the cluster in a fleet.
+//! A cluster's membership in a fleet: the hub's account and credentials there, and which hub may write.
 
 pub mod claim;
 pub(crate) mod claimant;

@@ -165,7 +165,7 @@ impl WaveApplier<'_> {
         match writer.delete(application.kind, permit).await {
             Ok(()) => {
                 self.facts.demand.deleted(permit);
-                // The next look creates the new object.
+                // The next pass creates the new object.
                 Refusal::Raced
             }
             Err(error) => Refusal::Answer(error),

@@ -229,7 +229,7 @@ impl Pass<'_> {
             return refused(message, UNPREPARED);
         }
         if whose(&work).is_some_and(|placement| placement != self.desired.parent.placement) {
-            // Another placement got the name at the same moment. The next look uses the other name.
+            // Another placement got the name at the same moment. The next pass uses the other name.
             let message = format!(
                 "AppliedWork {} belongs to another placement",
                 work.name_any()

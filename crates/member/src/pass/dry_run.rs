@@ -1,4 +1,4 @@
-//! Compares objects on the cluster with their manifests.
+//! Finds drift: compares objects on the cluster with their manifests, usually by a dry run of the apply.
 //!
 //! | comparisonOption | the live object is compared with |
 //! |---|---|

@@ -45,7 +45,7 @@ pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [
     watchers.causes.note(work, seen.collect());
 }
 
-/// Remembers the comparisons of a pass, and watches its unmarked objects. Returns when to look again if that is
+/// Remembers the comparisons of a pass, and watches its unmarked objects. Returns when to retry if that is
 /// not enough.
 pub(crate) async fn follow(
     watchers: &Watchers,

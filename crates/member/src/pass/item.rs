@@ -30,7 +30,7 @@ use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, as_json, has_hash_of, state_of};
 use crate::watch::memory::{Comparison, Memory};
 
-/// How long to wait for another object before the next look, if no change is reported.
+/// How long to wait for another object before the next pass, if no change is reported.
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
 /// Interval between comparisons of objects that can't be watched.
 pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
@@ -66,7 +66,6 @@ pub(crate) struct Basis {
     pub takes_fields: bool,
 }
 
-/// See the module.
 pub(crate) struct Item<'a> {
     pub ordinal: usize,
     pub manifest: &'a Manifest,
@@ -93,7 +92,7 @@ pub(crate) struct Item<'a> {
     /// Other managers lost the manifest's fields.
     pub took_fields: bool,
     pub problem: Option<Problem>,
-    /// When to look again even if nothing changes.
+    /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
     /// An error that may mean that the cluster is unreachable.
     pub outage: bool,

@@ -1,4 +1,4 @@
-//! One pass over a placement.
+//! One pass over a placement. [`deliver`] has the order of the steps; [`report_only`] and [`preview`] write nothing.
 
 mod apply;
 mod autoscalers;

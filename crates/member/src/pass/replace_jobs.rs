@@ -29,7 +29,7 @@ use crate::rules::marks::{has_hash_of, is_owned_by, prepared, probe_name};
 use crate::rules::subset::first_difference;
 use crate::watch::memory::Memory;
 
-/// The watch reports the end of a Job, so this look is only a fallback.
+/// The watch reports the end of a Job, so this retry is only a fallback.
 const LOOK_AGAIN: Duration = Duration::from_secs(30);
 
 /// Labels that the server adds to a Job's template. Their values must be those of the Job.

@@ -43,7 +43,7 @@ pub(crate) struct HandOver<'a> {
 
 impl HandOver<'_> {
     /// Hands objects over. Returns one result per object: whether the heir has it now. If not, something has changed
-    /// in the meantime, and the next look decides again.
+    /// in the meantime, and the next pass decides again.
     pub async fn run(
         &self,
         from: &AppliedWork,

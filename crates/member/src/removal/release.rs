@@ -2,7 +2,7 @@
 //!
 //! The cluster's garbage collector deletes an object whose owner no longer exists, and another writer may restore the
 //! owner reference at any moment. So the AppliedWork is deleted first, with orphan propagation, while a finalizer
-//! holds it: nobody delivers for an AppliedWork that is being deleted. The finalizer is removed after a look has
+//! holds it: nobody delivers for an AppliedWork that is being deleted. The finalizer is removed after a check has
 //! found that no object refers to the AppliedWork any more. If the process dies in between, the next removal or
 //! delivery finishes the release.
 

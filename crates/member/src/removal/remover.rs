@@ -31,7 +31,7 @@ use crate::rules::waves::{LAST, wave};
 use crate::watch::memory::Memory;
 use crate::watch::placed::Wake;
 
-/// How long to wait before the next look if no change is reported.
+/// How long to wait before the next step if no change is reported.
 const WAIT: Duration = Duration::from_secs(2);
 /// The same, after another writer was faster.
 const SOON: Duration = Duration::from_millis(200);
@@ -49,7 +49,7 @@ pub enum Removal {
     Waiting {
         /// What the removal waits for, sorted.
         for_what: Vec<String>,
-        /// When to look again even if nothing changes.
+        /// When to retry even if nothing changes.
         retry: Option<Duration>,
     },
     /// The cluster did not answer.
@@ -140,7 +140,7 @@ pub(crate) struct Removed {
     pub progress: Progress,
     /// The parts of it that are stuck.
     pub stuck: Vec<(ManifestId, String)>,
-    /// When to look again even if nothing changes.
+    /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
     /// Objects that stay without an owner, with their UIDs.
     pub kept: Vec<(ManifestId, String)>,

@@ -217,7 +217,7 @@ pub enum Refusal {
     Contents,
 }
 
-/// What happens to an object. See the module for the table. `content` is asked only if the answer depends on it.
+/// Returns the action from the tables of [this module](self). Calls `content` only if the action depends on it.
 #[must_use]
 pub fn decide(found: Found, desired: DesiredState, content: impl FnOnce() -> Content) -> Action {
     match (desired, found) {

@@ -1,4 +1,7 @@
-//! Pure decisions about one object.
+//! Pure decisions about one object. Nothing here sends a request or reads the clock.
+//!
+//! [`subset`] answers whether a live object contains its manifest, and never returns values. [`changed_fields`] lists
+//! the fields that differ, with their values, for a status or a preview.
 
 pub(crate) mod additions;
 pub mod changed_fields;

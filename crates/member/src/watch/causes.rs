@@ -18,7 +18,6 @@ use self::schedule::Schedule;
 pub(crate) use self::schedule::Seen;
 use crate::watch::placed::{AT_ONCE, Wake};
 
-/// See the module.
 pub(crate) struct Causes {
     client: Client,
     wake: Wake,

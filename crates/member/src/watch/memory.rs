@@ -22,7 +22,7 @@ const LINGERING: Duration = Duration::from_secs(30);
 /// After this time without another change, a conflict over an object is over.
 const BACKOFF_RESET: Duration = Duration::from_secs(120);
 
-/// See the module. Facts are stored under the object in any version. Failures are also stored under the name of the
+/// Remembers facts by object, regardless of its API version. Failures are also stored under the name of the
 /// AppliedWork, because two placements with equal content have equal digests but may have different results.
 #[derive(Default)]
 pub struct Memory {

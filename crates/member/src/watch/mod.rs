@@ -1,4 +1,4 @@
-//! Watches on the cluster, and the state in memory.
+//! Watches that wake the caller, and the state that survives between passes. Nothing here writes to the cluster.
 
 pub(crate) mod causes;
 pub mod memory;

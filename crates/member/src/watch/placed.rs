@@ -37,7 +37,7 @@ const MESSAGE_DELAY: Duration = Duration::from_secs(30);
 /// All other changes are processed without a wait.
 pub(crate) const AT_ONCE: Duration = Duration::ZERO;
 
-/// Called with the name of the owner whose objects have changed, and how long it may wait. One look at the end of
+/// Called with the name of the owner whose objects have changed, and how long it may wait. One pass at the end of
 /// that time covers all changes until then.
 pub type Wake = Arc<dyn Fn(&str, Duration) + Send + Sync>;
 
@@ -72,7 +72,7 @@ impl Scope {
     }
 }
 
-/// See the module.
+/// Caches the objects in a [`Scope`], and wakes their owners when they change.
 pub struct Watches {
     client: Client,
     listener: Arc<Listener>,

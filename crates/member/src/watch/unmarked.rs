@@ -24,7 +24,6 @@ use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake, gvk, key_of};
 
 type Meta = PartialObjectMeta<DynamicObject>;
 
-/// See the module.
 pub(crate) struct Unmarked {
     client: Client,
     wake: Wake,

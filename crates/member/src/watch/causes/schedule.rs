@@ -43,7 +43,6 @@ pub(super) struct Check {
     pub previous: Option<Finding>,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Schedule {
     /// The Works that have had a pass, and have workloads.
