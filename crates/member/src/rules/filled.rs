@@ -66,8 +66,8 @@ fn has_webhooks(id: &ManifestId) -> bool {
     id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
 }
 
-/// The manifest without the values that the cluster fills in. With [`Extent::All`], it has the live values of the fields that are not
-/// sent. Its digest stays that of the original manifest.
+/// The manifest without the values that the cluster fills in. With [`Extent::All`], it has the live values of the
+/// fields that are not sent. Its digest stays that of the original manifest.
 pub(crate) fn left_to_cluster<'a>(
     manifest: &'a Manifest,
     live: Option<&DynamicObject>,

@@ -20,9 +20,9 @@
 use k8s_openapi::ByteString;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
+use windlass_api::quantity;
 use windlass_render::manifest::Manifest;
 
-use crate::quantity;
 use crate::rules::schema::{Schema, identities, identity, is_empty};
 
 /// Maximum number of reported differences.
