@@ -171,6 +171,21 @@ fn a_change_costs_the_same_with_more_clusters_and_placements() {
 }
 
 #[test]
+fn hub_does_not_fetch_the_snapshot_that_it_has_just_written() {
+    let requests = on_fleet(EACH, 1, async |fleet| {
+        fleet.requests_within(0).await;
+        fleet.roll_out(1, EACH).await;
+        std::mem::take(&mut *fleet.log.lock().unwrap())
+    });
+    let count = |method: Method, path: &str| {
+        let matches = |sent: &&Sent| sent.method == method && sent.path.ends_with(path);
+        requests.iter().filter(matches).count()
+    };
+    assert_eq!(count(Method::POST, "/clusterresourcesnapshots"), 1);
+    assert_eq!(count(Method::GET, "/app-1-1-snapshot"), 0);
+}
+
+#[test]
 fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
     let [few, many] = [1, 8].map(|apps| {
         let mut requests = on_fleet(EACH, apps, async |fleet| {
