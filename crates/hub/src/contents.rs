@@ -40,19 +40,14 @@ pub struct Contents {
     shared: Arc<Mutex<HashMap<String, Weak<Content>>>>,
     /// The last used content of each placement is kept, because it is most likely needed next.
     recent: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
+    /// The last written content of each placement is kept, too. Its clusters may use an earlier one until a run starts.
+    written: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
     /// Current fetches by UID, because all clusters of a placement need the same content at the same time.
     flights: Arc<Mutex<HashMap<String, Flight>>>,
 }
 
 /// Locked while a content is being fetched.
 type Flight = Arc<tokio::sync::Mutex<()>>;
-
-/// Whether a content will be needed again soon.
-#[derive(Clone, Copy)]
-enum Reuse {
-    Likely,
-    Unlikely,
-}
 
 impl Contents {
     /// Creates an empty store.
@@ -64,6 +59,7 @@ impl Contents {
             filter,
             shared: Arc::default(),
             recent: Arc::default(),
+            written: Arc::default(),
             flights: Arc::default(),
         }
     }
@@ -73,19 +69,29 @@ impl Contents {
     /// # Errors
     /// The hub's API server did not answer.
     pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        self.read(master, Reuse::Likely, Vec::new()).await
+        let content = self.peek(master).await?;
+        if let Some(content) = &content {
+            self.recent
+                .lock()
+                .insert(content.placement.clone(), Arc::clone(content));
+        }
+        Ok(content)
     }
 
     /// As [`Self::get`], for a content that is probably not needed again.
     pub(crate) async fn peek(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        self.read(master, Reuse::Unlikely, Vec::new()).await
+        self.read(master, Vec::new()).await
     }
 
     /// Keeps the content of a group that the hub has just created, so that delivery doesn't fetch it. `created` are
     /// the API server's answers, with the master last.
     pub(crate) async fn keep(&self, created: Vec<Snapshot>) -> Result<(), ApiError> {
-        if let Some(master) = created.last().map(ObjectKey::of) {
-            self.read(&master, Reuse::Likely, created).await?;
+        if let Some(master) = created.last().map(ObjectKey::of)
+            && let Some(content) = self.read(&master, created).await?
+        {
+            self.written
+                .lock()
+                .insert(content.placement.clone(), content);
         }
         Ok(())
     }
@@ -93,7 +99,6 @@ impl Contents {
     async fn read(
         &self,
         master: &ObjectKey,
-        reuse: Reuse,
         created: Vec<Snapshot>,
     ) -> Result<Option<Arc<Content>>, ApiError> {
         let Some(meta) = self.world.snapshots.get(master) else {
@@ -109,11 +114,6 @@ impl Contents {
             Some(content) => Ok(Some(content)),
             None => self.load(master, &meta, &uid, created).await,
         };
-        if let (Ok(Some(content)), Reuse::Likely) = (&content, reuse) {
-            self.recent
-                .lock()
-                .insert(content.placement.clone(), Arc::clone(content));
-        }
         self.flights.lock().remove(&uid);
         drop(landed);
         content
@@ -293,6 +293,7 @@ impl Contents {
     /// Forgets a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
         self.recent.lock().remove(placement);
+        self.written.lock().remove(placement);
     }
 
     fn share(&self, uid: &str, content: &Arc<Content>) {

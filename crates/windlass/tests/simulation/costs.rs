@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use http::{Method, Request};
-use serde_json::json;
+use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Wire};
 use windlass_sim::{Server, text};
@@ -83,8 +83,6 @@ impl Fleet {
         let log = Log::default();
         let (folder, hub, members) =
             joined(clusters, |name, server| wire(name, server, &log)).await;
-        let names = Vec::from_iter((1..=EACH).map(|number| format!("member-{number}")));
-        let policy = json!({ "placementType": "PickFixed", "clusterNames": names });
         let fleet = Self {
             process: start(&folder.join(HUB)),
             folder,
@@ -95,7 +93,7 @@ impl Fleet {
         for number in 1..=apps {
             let app = format!("app-{number}");
             write(&fleet.hub, &app, 0);
-            placement(&fleet.hub, &app, &policy, &rolling(&json!("100%")));
+            placement(&fleet.hub, &app, &first_members(), &rolling(&json!("100%")));
         }
         fleet.requests_within(120).await;
         let placements = fleet.hub.objects(PLACEMENTS);
@@ -127,6 +125,12 @@ impl Fleet {
             clock::sleep(Duration::from_millis(10)).await;
         }
     }
+}
+
+/// The policy of each app.
+fn first_members() -> Value {
+    let names = Vec::from_iter((1..=EACH).map(|number| format!("member-{number}")));
+    json!({ "placementType": "PickFixed", "clusterNames": names })
 }
 
 /// Measures something on a new fleet.
@@ -172,17 +176,21 @@ fn a_change_costs_the_same_with_more_clusters_and_placements() {
 
 #[test]
 fn hub_does_not_fetch_the_snapshot_that_it_has_just_written() {
-    let requests = on_fleet(EACH, 1, async |fleet| {
-        fleet.requests_within(0).await;
-        fleet.roll_out(1, EACH).await;
-        std::mem::take(&mut *fleet.log.lock().unwrap())
-    });
-    let count = |method: Method, path: &str| {
-        let matches = |sent: &&Sent| sent.method == method && sent.path.ends_with(path);
-        requests.iter().filter(matches).count()
-    };
-    assert_eq!(count(Method::POST, "/clusterresourcesnapshots"), 1);
-    assert_eq!(count(Method::GET, "/app-1-1-snapshot"), 0);
+    // With strategy External, the status still uses the earlier snapshot, which must stay cached, too.
+    for strategy in [rolling(&json!("100%")), json!({ "type": "External" })] {
+        let requests = on_fleet(EACH, 1, async move |fleet| {
+            placement(&fleet.hub, "app-1", &first_members(), &strategy);
+            fleet.requests_within(30).await;
+            write(&fleet.hub, "app-1", 1);
+            fleet.requests_within(30).await
+        });
+        let count = |method: Method, path: &str| {
+            let matches = |sent: &&Sent| sent.method == method && sent.path.contains(path);
+            requests.iter().filter(matches).count()
+        };
+        assert_eq!(count(Method::POST, "/clusterresourcesnapshots"), 1);
+        assert_eq!(count(Method::GET, "/clusterresourcesnapshots/"), 0);
+    }
 }
 
 #[test]
