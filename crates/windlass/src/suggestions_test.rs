@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Parser, Subcommand};
 
-use crate::{Cli, Command};
+use crate::Cli;
+use crate::commands::Command;
 
 /// Texts that name a command without suggesting it.
 const MENTIONS: [&str; 2] = ["windlass run approve", r"windlass dashboard form\0"];

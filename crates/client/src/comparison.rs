@@ -1,0 +1,168 @@
+//! Compares the clusters of a placement with the hub's latest content, for `windlass diff` and `windlass plan`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::{FutureExt, Stream, StreamExt, stream};
+use kube::{Client, ResourceExt};
+use windlass_api::binding::BindingStatus;
+use windlass_api::collections::StableSort;
+use windlass_api::placement::PatchDetail;
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, names, text};
+use windlass_cluster::{ApiError, Gate};
+use windlass_hub::preview::Target;
+use windlass_member::preview::{ObjectPreview, Question};
+use windlass_member::{Desired, Member, MemberOptions};
+use windlass_plan::binding_status::incomplete::lists_all_differences;
+use windlass_plan::binding_status::report::ignored;
+use windlass_plan::identifier::id_of;
+use windlass_plan::placement::bindings::apply_strategy;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::render::Refusal;
+use windlass_plan::works::names as works;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::digest::Digest;
+
+use crate::member_clusters::{Members, Use, unanswered};
+use crate::suggest;
+
+/// Clusters that are compared at the same time.
+const CLUSTERS_AT_ONCE: usize = 16;
+/// Parallel requests to one cluster.
+const REQUESTS_AT_ONCE: usize = 8;
+
+/// What to compare, and how to reach the clusters.
+pub struct Comparison<'a> {
+    pub placement: &'a Placement,
+    pub question: Question,
+    pub objects: Objects,
+    pub members: Members,
+    /// A client to use instead of the hub's credentials.
+    pub member: Option<Client>,
+}
+
+/// Which objects of a cluster to compare.
+#[derive(Clone, Copy)]
+pub enum Objects {
+    /// Those of the target, and those that the hub would delete.
+    All,
+    /// Only those of the target.
+    Listed,
+}
+
+/// The result for one cluster.
+pub struct Compared {
+    pub cluster: String,
+    /// What the cluster itself has answered.
+    pub objects: Vec<ObjectPreview>,
+    /// What its status lists, if the user has no credentials for it.
+    pub reported: Vec<(ManifestId, Vec<PatchDetail>)>,
+    /// Why the result may be incomplete.
+    pub error: Option<String>,
+}
+
+impl Comparison<'_> {
+    /// The results, by the name of the cluster.
+    pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
+        let mut targets: Vec<_> = targets.into_iter().collect();
+        targets.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+        // Boxed, because the compiler can't prove that a stream of borrowing futures can move between threads.
+        let each = targets
+            .into_iter()
+            .map(|(cluster, target)| self.one(cluster, target).boxed());
+        stream::iter(each.collect::<Vec<_>>()).buffered(CLUSTERS_AT_ONCE)
+    }
+
+    /// The result for one cluster.
+    pub async fn one(&self, cluster: String, target: Target) -> Compared {
+        let client = match &self.member {
+            Some(client) => Ok(client.clone()),
+            None => self.members.connect(&cluster, Use::Read).await,
+        };
+        let answer = match (target.manifests, client) {
+            (Err(Refusal::Override(why) | Refusal::Content(why)), _) => Err(why),
+            (Ok(_), Err(why)) => {
+                let why = format!(
+                    "{why}; {}",
+                    own_credentials(&ObjectKey::of(self.placement), &cluster)
+                );
+                return reported(cluster, target.status.unwrap_or_default(), &why);
+            }
+            (Ok(manifests), Ok(client)) => {
+                let answer = self.ask(&cluster, client, manifests).await;
+                answer.map_err(|error| unanswered(&cluster, &error))
+            }
+        };
+        Compared {
+            cluster,
+            error: answer.as_ref().err().cloned(),
+            objects: answer.unwrap_or_default(),
+            reported: Vec::new(),
+        }
+    }
+
+    async fn ask(
+        &self,
+        cluster: &str,
+        client: Client,
+        manifests: Arc<[Arc<Manifest>]>,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
+        let member = Member::start(MemberOptions {
+            cluster: cluster.to_owned(),
+            client,
+            gate: Gate::default(),
+            wake: Arc::new(|_, _| {}),
+            concurrency: REQUESTS_AT_ONCE,
+        });
+        let placement = self.placement;
+        let parent = works::parent(ObjectKey::of(placement), |_| false);
+        let answer = async {
+            let desired = Desired {
+                work_name: member.work_name(&parent).await?,
+                parent,
+                work_namespace: names::member_namespace(cluster),
+                digest: Digest::of_bytes(b"preview"),
+                strategy: apply_strategy(placement.spec.strategy.as_ref()),
+                mirror: false,
+                ignored: ignored(placement),
+                is_protected: is_protected(placement),
+                manifests,
+            };
+            let uid = placement.uid().unwrap_or_default();
+            match self.objects {
+                Objects::All => member.preview(&desired, &uid, self.question).await,
+                Objects::Listed => member.preview_listed(&desired, &uid, self.question).await,
+            }
+        };
+        let answer = answer.await;
+        member.stop();
+        answer
+    }
+}
+
+/// The advice for a user who can't use the hub's credentials for a cluster.
+pub fn own_credentials(placement: &ObjectKey, cluster: &str) -> String {
+    format!(
+        "to compare with your own credentials: windlass diff {placement} --cluster {cluster} --member-kubeconfig FILE{}",
+        suggest::flags()
+    )
+}
+
+/// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
+pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
+    let is_complete = lists_all_differences(&status);
+    let drifted = status.drifted_placements.into_iter().flatten();
+    let diffed = status.diffed_placements.into_iter().flatten();
+    let all = drifted
+        .map(|of| (of.identifier, of.observed_drifts))
+        .chain(diffed.map(|of| (of.identifier, of.observed_diffs)));
+    Compared {
+        reported: all
+            .map(|(id, fields)| (id_of(&id), fields.unwrap_or_default()))
+            .collect(),
+        error: (!is_complete).then(|| why.to_owned()),
+        objects: Vec::new(),
+        cluster,
+    }
+}

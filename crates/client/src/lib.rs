@@ -1,0 +1,55 @@
+//! The requests that the CLI and the dashboard share: previews, comparisons, rollbacks, and actions on update runs.
+//! All of them use the caller's credentials.
+
+pub mod comparison;
+pub mod lease;
+pub mod member_clusters;
+pub mod objects;
+pub mod plan;
+pub mod rollback;
+pub mod runs;
+pub mod suggest;
+
+use kube::Client;
+use kube::config::Kubeconfig;
+use prometheus::Registry;
+use windlass_cluster::client::retrying;
+use windlass_cluster::{ApiError, ConnectOptions, RequestCounter};
+
+/// What a command failed with, in words for a person.
+pub type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+/// A client for a person's kubeconfig.
+pub async fn connect(kubeconfig: Kubeconfig) -> Result<Client, Failure> {
+    let requests = RequestCounter::new(&Registry::new())?;
+    Ok(retrying(
+        windlass_cluster::connect(kubeconfig, &ConnectOptions::new("cli"), &requests).await?,
+    ))
+}
+
+/// An error that names the failed action and includes the server's message.
+pub fn api_failure(doing: &str, error: &ApiError) -> Failure {
+    let hint = match error {
+        ApiError::Unauthorized(_) => "; the server rejected the kubeconfig's credentials",
+        _ => "",
+    };
+    format!("{doing} failed: {}{hint}", error.message()).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refused_credentials_are_called_that() {
+        let text = api_failure(
+            "asking the hub",
+            &ApiError::Unauthorized("Unauthorized".into()),
+        )
+        .to_string();
+        assert_eq!(
+            text,
+            "asking the hub failed: Unauthorized; the server rejected the kubeconfig's credentials"
+        );
+    }
+}

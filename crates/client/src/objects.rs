@@ -1,0 +1,85 @@
+//! Reads objects. An object that this version can't decode never counts as absent.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use kube::api::{ListParams, PartialObjectMeta};
+use kube::{Api, Client, Resource};
+use serde::de::DeserializeOwned;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Cache, Unreadable};
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::table::line;
+
+use crate::{Failure, api_failure};
+
+/// The watched object, if it exists. If it can't be read, the cache has an outdated state or none.
+pub fn current<K>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Failure>
+where
+    K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+{
+    match cache.unreadable().iter().find(|object| object.key == *key) {
+        Some(object) => Err(line(&object.to_string()).into()),
+        None => Ok(cache.get(key)),
+    }
+}
+
+/// Objects per page of a list.
+const PAGE: u32 = 500;
+
+/// Every object, for a decision that needs all of them.
+///
+/// # Errors
+/// See [`ApiError`]. An object that can't be read is an error, too.
+pub async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<K>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    once::list(api, label).await?.complete()
+}
+
+/// The metadata of every object, page by page.
+///
+/// # Errors
+/// See [`ApiError`].
+pub async fn list_metadata<K>(api: &Api<K>) -> Result<Vec<PartialObjectMeta<K>>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + std::fmt::Debug,
+{
+    let (mut all, mut params) = (Vec::new(), ListParams::default().limit(PAGE));
+    loop {
+        let page = api
+            .list_metadata(&params)
+            .await
+            .map_err(ApiError::from_kube)?;
+        all.extend(page.items);
+        match page.metadata.continue_.filter(|token| !token.is_empty()) {
+            Some(token) => params = params.continue_token(&token),
+            None => return Ok(all),
+        }
+    }
+}
+
+/// The placement with that key, if there is one.
+pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
+    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
+    let found = get(&api, &key.name).await;
+    found.map_err(|error| api_failure("reading the placement", &error))
+}
+
+/// The object with that name, if it exists. If it can't be read, the error names the field.
+pub async fn get<K>(api: &Api<K>, name: &str) -> Result<Option<K>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    Ok(once::get(api, name).await?.complete()?.pop())
+}
+
+/// Names objects on the standard error.
+pub fn warn_unreadable(objects: &[Unreadable]) {
+    for object in objects {
+        eprintln!("windlass: {}", line(&object.to_string()));
+    }
+}

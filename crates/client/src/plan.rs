@@ -1,0 +1,215 @@
+//! Previews what a new, changed or deleted placement would do. It only reads.
+
+pub mod deletions;
+pub mod ending;
+pub mod input;
+pub mod left_out;
+mod outline;
+pub mod proposal;
+mod switch;
+pub mod text;
+
+use std::sync::Arc;
+
+use kube::Client;
+use serde::Serialize;
+use windlass_api::Time;
+use windlass_api::scoped::Placement;
+use windlass_cluster::clock;
+use windlass_hub::ApiFilter;
+use windlass_hub::preview::deletions::Deletion;
+use windlass_hub::preview::tenant::{self, Outline};
+use windlass_hub::preview::{self, HubState, Preview, Proposal};
+
+use self::input::Input;
+use crate::objects::existing;
+use crate::{Failure, api_failure};
+
+/// The view model of a plan. The command prints it, and the dashboard draws it.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct View {
+    #[serde(flatten)]
+    pub preview: Preview,
+    /// In place of the decisions, for a user who can't read the clusters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outline: Option<Outline>,
+    /// What a switch from ReportDiff to an apply does on each cluster.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    switch_to_apply: Vec<switch::Switch>,
+    /// The objects that are deleted or recreated, and those that stay although the placement drops them.
+    pub deletions: Vec<Deletion>,
+    /// What was passed over in the manifest, or could not be read.
+    pub warnings: Vec<String>,
+    /// The placement as it would be.
+    #[serde(skip)]
+    placement: Arc<Placement>,
+}
+
+impl View {
+    /// Reads the hub, and plans. `set` has changes as `PATH=VALUE`.
+    pub async fn read(
+        client: &Client,
+        input: Input,
+        set: &[String],
+        filter: ApiFilter,
+    ) -> Result<Self, Failure> {
+        let (mut proposal, mut warnings) = propose(client, input.subject, set, &filter).await?;
+        if input.deletes {
+            let since = &mut proposal.placement.metadata.deletion_timestamp;
+            since.get_or_insert(Time(clock::now()));
+        }
+        let mut others = Vec::new();
+        for other in input.others {
+            let key = other.key.clone();
+            let other = propose(client, other, &[], &filter).await;
+            let (other, unknown) = other.map_err(|error| format!("placement {key}: {error}"))?;
+            warnings.extend(
+                unknown
+                    .iter()
+                    .map(|text| format!("placement {key}: {text}")),
+            );
+            others.push(other);
+        }
+        let visible = tenant::read(client, proposal).await;
+        let visible = visible.map_err(|error| api_failure("reading the hub", &error))?;
+        let mut view = match visible.refusal {
+            None => Self::of_fleet(client, visible.state, others).await?,
+            Some(refusal) => Self::of_namespace(client, visible.state, others, &refusal).await?,
+        };
+        view.warnings.splice(..0, warnings);
+        Ok(view)
+    }
+
+    /// What does not depend on the clusters.
+    async fn of_namespace(
+        client: &Client,
+        live: HubState,
+        others: Vec<Proposal>,
+        refusal: &str,
+    ) -> Result<Self, Failure> {
+        let placement = Arc::clone(&live.picture.placement);
+        let mut preview = preview::preview(&live, clock::now());
+        // These decisions are about stand-ins.
+        let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
+        preview.scheduled.take_if(|_| outline.is_some());
+        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
+        let mut deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
+        deletions
+            .objects
+            .retain(|deletion| deletion.effect.cause != "override");
+        deletions.warnings.insert(0, outline::warning(refusal));
+        Ok(Self {
+            preview,
+            outline,
+            switch_to_apply: Vec::new(),
+            deletions: deletions.objects,
+            warnings: deletions.warnings,
+            placement,
+        })
+    }
+
+    async fn of_fleet(
+        client: &Client,
+        live: HubState,
+        others: Vec<Proposal>,
+    ) -> Result<Self, Failure> {
+        let placement = Arc::clone(&live.picture.placement);
+        let mut warnings = Vec::new();
+        // Simulating a rollout over a large fleet takes seconds.
+        let simulate = move || {
+            let preview = preview::preview(&live, clock::now());
+            if let Some(decided) = &preview.decided {
+                warnings.extend(preview::timing_warning(&live, &decided.rollout));
+            }
+            (preview, warnings, live)
+        };
+        let (preview, mut warnings, live) = clock::spawn_blocking("plan", simulate).await?;
+        let switch_to_apply = match preview.decided {
+            Some(_) => switch::read(client, &live).await?,
+            None => Vec::new(),
+        };
+        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
+        let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
+        warnings.extend(deletions.warnings);
+        Ok(Self {
+            preview,
+            outline: None,
+            switch_to_apply,
+            deletions: deletions.objects,
+            warnings,
+            placement,
+        })
+    }
+
+    /// Whether the plan has decisions, for the fleet or for one namespace.
+    pub fn is_decided(&self) -> bool {
+        self.preview.decided.is_some() || self.outline.is_some()
+    }
+
+    /// Reads what the selectors match and clusters don't get. A failure becomes a warning.
+    pub async fn read_left_out(
+        &mut self,
+        client: &Client,
+        filter: ApiFilter,
+    ) -> Vec<left_out::Row> {
+        if !self.is_decided() {
+            return Vec::new();
+        }
+        let rows = left_out::read(client, &self.placement, filter).await;
+        rows.map_err(|warning| self.warnings.push(warning))
+            .unwrap_or_default()
+    }
+
+    /// The plan as text. `deletes`: it previews a deletion. `all` shows long lists in full.
+    pub fn text(
+        &self,
+        left_out: &[left_out::Row],
+        deletes: bool,
+        all: bool,
+    ) -> Result<String, Failure> {
+        let text = match deletes {
+            true => text::of_deletion(&self.preview, &self.warnings, &self.deletions),
+            false => {
+                let outline = self.outline.as_ref().map(outline::text).transpose()?;
+                text::of(&self.preview, &self.warnings, all)
+                    + &outline.unwrap_or_default()
+                    + &left_out::text(left_out, all)
+                    + &self.switch_text()
+            }
+        };
+        Ok(text + &deletions::text(&self.deletions, all))
+    }
+
+    /// Removes the manifests, which contain the values of Secrets.
+    pub fn leave_out_manifests(&mut self) {
+        if let Some(decided) = &mut self.preview.decided {
+            decided.leave_out_manifests();
+        }
+        if let Some(outline) = &mut self.outline {
+            outline.manifests = None;
+        }
+    }
+
+    /// What a switch from ReportDiff to an apply does, as a table; empty without a switch.
+    pub fn switch_text(&self) -> String {
+        switch::text(&self.switch_to_apply)
+    }
+}
+
+/// The placement as it would be stored, and what was passed over in its manifest.
+async fn propose(
+    client: &Client,
+    wanted: proposal::Wanted,
+    set: &[String],
+    filter: &ApiFilter,
+) -> Result<(Proposal, Vec<String>), Failure> {
+    let existing = existing(client, &wanted.key).await?;
+    let made = proposal::make(wanted, existing.as_ref(), set)?;
+    let proposal = Proposal {
+        placement: made.placement,
+        exists: existing.is_some(),
+        filter: filter.clone(),
+    };
+    Ok((proposal, made.warnings))
+}

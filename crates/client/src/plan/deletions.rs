@@ -1,0 +1,46 @@
+//! What a change deletes, for people.
+
+use windlass_api::text::list;
+use windlass_hub::preview::deletions::{Action, Deletion};
+use windlass_plan::identifier::id_of;
+use windlass_views::table::{cells, line, table};
+
+use super::text::names;
+
+/// The mark of an object whose data is deleted with it.
+pub const DATA: &str = "holds data";
+
+/// The section of the plan; empty if no object is affected. `all` names every cluster.
+pub fn text(deletions: &[Deletion], all: bool) -> String {
+    if deletions.is_empty() {
+        return String::new();
+    }
+    let mut rows = vec![cells(["ACTION", "OBJECT", "DATA", "CLUSTERS", "WHY"])];
+    rows.extend(deletions.iter().map(|deletion| {
+        let effect = &deletion.effect;
+        let clusters = match all {
+            true => list(&deletion.clusters),
+            false => names(&deletion.clusters),
+        };
+        cells([
+            effect.action.as_str(),
+            &line(&id_of(&deletion.id).to_string()),
+            if effect.holds_data { DATA } else { "-" },
+            &clusters,
+            &line(&effect.message),
+        ])
+    }));
+    format!("\nDELETIONS\n{}{}\n", table(&rows), summary(deletions))
+}
+
+/// Says whether data is lost.
+pub fn summary(deletions: &[Deletion]) -> &'static str {
+    let deletes = |one: &Deletion| matches!(one.effect.action, Action::Delete | Action::Recreate);
+    if deletions.iter().any(|one| one.effect.loses_data()) {
+        "This deletes objects that hold data. The hub can't restore that data."
+    } else if deletions.iter().any(deletes) {
+        "This deletes no claim, volume, Namespace or CustomResourceDefinition."
+    } else {
+        "This deletes no object now."
+    }
+}

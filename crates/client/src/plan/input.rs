@@ -1,0 +1,101 @@
+//! Which placement a plan is about, and which others are applied with it.
+
+use std::collections::BTreeSet;
+
+use kube::Client;
+use serde_json::Value;
+use windlass_api::ObjectKey;
+
+use super::proposal::{Wanted, named};
+use crate::Failure;
+use crate::objects::existing;
+
+/// The input of a plan.
+pub struct Input {
+    /// The placement that the plan is about.
+    pub subject: Wanted,
+    /// The other placements in the manifest. They may take over its objects.
+    pub others: Vec<Wanted>,
+    /// The plan is about the deletion of the subject.
+    pub deletes: bool,
+}
+
+impl Input {
+    /// A change of the named placement. Without a name, it is the only one in the manifests, or the only one of them
+    /// that exists: a new placement deletes nothing. `usual` is the namespace of a ResourcePlacement that names none.
+    pub async fn change(
+        client: &Client,
+        mut manifests: Vec<Value>,
+        (name, namespace): (Option<&str>, Option<&str>),
+        usual: &str,
+    ) -> Result<Self, Failure> {
+        if manifests.len() < 2 {
+            return Ok(Self {
+                subject: named(manifests.pop(), name, namespace, usual)?,
+                others: Vec::new(),
+                deletes: false,
+            });
+        }
+        let mut others = all(manifests, namespace.unwrap_or(usual))?;
+        let at = match name {
+            Some(name) => {
+                let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
+                let at = others.iter().position(|wanted| wanted.key == key);
+                at.ok_or_else(|| format!("the manifest does not contain placement {key}"))?
+            }
+            None => only_existing(client, &others).await?,
+        };
+        Ok(Self {
+            subject: others.remove(at),
+            others,
+            deletes: false,
+        })
+    }
+
+    /// The deletion of the named placement, after the manifests are applied.
+    pub fn deletion(
+        manifests: Vec<Value>,
+        (name, namespace): (Option<&str>, Option<&str>),
+        usual: &str,
+    ) -> Result<Self, Failure> {
+        let mut subject = named(None, name, namespace, usual)?;
+        let mut others = all(manifests, namespace.unwrap_or(usual))?;
+        if let Some(at) = others.iter().position(|other| other.key == subject.key) {
+            subject = others.remove(at);
+        }
+        Ok(Self {
+            subject,
+            others,
+            deletes: true,
+        })
+    }
+}
+
+fn all(manifests: Vec<Value>, usual: &str) -> Result<Vec<Wanted>, Failure> {
+    let mut keys = BTreeSet::new();
+    let one = |manifest| {
+        let wanted = named(Some(manifest), None, None, usual)?;
+        match keys.insert(wanted.key.clone()) {
+            true => Ok(wanted),
+            false => Err(format!("the manifest contains placement {} twice", wanted.key).into()),
+        }
+    };
+    manifests.into_iter().map(one).collect()
+}
+
+async fn only_existing(client: &Client, all: &[Wanted]) -> Result<usize, Failure> {
+    let mut found = Vec::new();
+    for (at, wanted) in all.iter().enumerate() {
+        found.extend(existing(client, &wanted.key).await?.map(|_| at));
+    }
+    match found[..] {
+        [at] => Ok(at),
+        _ => Err(format!(
+            "the manifest contains {} placements, and {} of them exist; name the one to preview: windlass plan NAME \
+             -f FILE",
+            all.len(),
+            found.len()
+        )
+        .into()),
+    }
+}

@@ -1,0 +1,88 @@
+//! What a placement's selectors match and clusters don't get, as `plan` and `status` list it.
+
+use kube::Client;
+use serde::Serialize;
+use windlass_api::scoped::Placement;
+use windlass_hub::{ApiFilter, preview};
+use windlass_plan::selection::left_out::{LeftOut, Reason};
+use windlass_views::table::{cells, line, table};
+
+/// So many rows are shown unless all are asked for.
+const SHOWN: usize = 20;
+
+/// An object or a field that is left out.
+#[derive(Serialize)]
+pub struct Row {
+    group: String,
+    version: String,
+    kind: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespace: Option<String>,
+    name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    field: Option<String>,
+    reason: Reason,
+    message: &'static str,
+    #[serde(skip)]
+    object: String,
+}
+
+impl Row {
+    fn of(left_out: LeftOut) -> Self {
+        let LeftOut {
+            reason, id, field, ..
+        } = left_out;
+        Self {
+            object: id.to_string(),
+            group: id.group,
+            version: id.version,
+            kind: id.kind,
+            namespace: id.namespace,
+            name: id.name,
+            field,
+            reason,
+            message: reason.text(),
+        }
+    }
+}
+
+/// Reads the list from the hub.
+///
+/// # Errors
+/// A sentence that says why the list is unknown.
+pub async fn read(
+    client: &Client,
+    placement: &Placement,
+    filter: ApiFilter,
+) -> Result<Vec<Row>, String> {
+    let all = preview::left_out(client, placement, filter).await;
+    let all = all.map_err(|error| format!("can't list what is left out: {error}"))?;
+    Ok(all.into_iter().map(Row::of).collect())
+}
+
+/// The section of a command's output; empty if there is nothing to show. The objects that every namespace has are
+/// shown only with `all`.
+pub fn text(rows: &[Row], all: bool) -> String {
+    let rows = rows
+        .iter()
+        .filter(|row| all || row.reason != Reason::Everywhere);
+    let rows: Vec<&Row> = rows.collect();
+    if rows.is_empty() {
+        return String::new();
+    }
+    let shown = if all {
+        rows.len()
+    } else {
+        rows.len().min(SHOWN)
+    };
+    let mut lines = vec![cells(["OBJECT", "FIELD", "WHY"])];
+    lines.extend(rows[..shown].iter().map(|row| {
+        let field = line(row.field.as_deref().unwrap_or("-"));
+        cells([&line(&row.object), &field, row.message])
+    }));
+    let more = match rows.len() - shown {
+        0 => String::new(),
+        more => format!("and {more} more; --all shows them\n"),
+    };
+    format!("\nLEFT OUT\n{}{more}", table(&lines))
+}

@@ -1,0 +1,41 @@
+//! The preview for a user with rights in only one namespace.
+
+use windlass_hub::preview::tenant::Outline;
+use windlass_plan::identifier::id_of;
+use windlass_views::table::line;
+
+use super::text::names;
+use crate::Failure;
+
+/// Says what the preview can't show.
+pub fn warning(refusal: &str) -> String {
+    format!(
+        "this preview can't show which clusters the policy picks, what overrides change, or how the rollout goes. It \
+         lists deletions only if they don't depend on these. The reason: {refusal}"
+    )
+}
+
+pub fn text(outline: &Outline) -> Result<String, Failure> {
+    let version = &outline.snapshot;
+    let state = if version.new { "new" } else { "unchanged" };
+    let mut text = format!(
+        "Resources: {}, {state} (index {})\n",
+        outline.resources.len(),
+        version.index
+    );
+    for problem in &outline.problems {
+        text += &format!("warning: {}\n", line(problem));
+    }
+    text += &match outline.current_clusters.as_slice() {
+        [] => "\nCLUSTERS\nselected now: none\n".to_owned(),
+        clusters => format!("\nCLUSTERS\nselected now: {}\n", names(clusters)),
+    };
+    text += "\nMANIFESTS BEFORE OVERRIDES\n";
+    for id in &outline.resources {
+        text += &format!("  {}\n", line(&id_of(id).to_string()));
+    }
+    for manifest in outline.manifests.iter().flatten() {
+        text += &format!("---\n{}", yaml_serde::to_string(manifest)?);
+    }
+    Ok(text)
+}

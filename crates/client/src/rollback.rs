@@ -1,0 +1,402 @@
+//! Plans and creates the update run that brings an earlier version of a placement back to its clusters.
+
+mod overrides;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kube::api::{ListParams, PartialObjectMeta};
+use kube::core::ApiResource;
+use kube::{Api, Resource, ResourceExt};
+use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
+use windlass_api::placement::RolloutStrategyType;
+use windlass_api::run::{RunState, UpdateRunSpec};
+use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
+use windlass_api::{ObjectKey, labels, names};
+use windlass_cluster::{ApiError, Writer};
+use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::placement::history::{History, OVERRIDES_BEFORE};
+use windlass_status::conditions::find;
+use windlass_status::digest::Digest;
+use windlass_views::run::{has_ended, is_under_way};
+
+use self::overrides::Goal;
+use crate::{Failure, api_failure, objects};
+
+/// Longest name of a run that the CRD allows.
+const LONGEST_NAME: usize = 63;
+/// Characters that tell runs to one index apart.
+const SUFFIX: usize = 6;
+
+/// Which placement goes back, and how. What is not set has the default of [`Args`].
+pub struct Request {
+    pub placement: ObjectKey,
+    pub to: Option<u64>,
+    pub strategy: Option<String>,
+    pub current_overrides: bool,
+}
+
+/// What a rollback takes.
+pub enum Plan {
+    /// This run already goes back to this index.
+    UnderWay(String, u64),
+    Create(Box<Rollback>),
+}
+
+/// A run to create.
+pub struct Rollback {
+    pub run: UpdateRun,
+    /// The indexes that clusters have, in words.
+    pub from: String,
+    pub to: u64,
+    /// Runs in progress that it takes over from.
+    pub ends: Vec<String>,
+    /// The run whose change of overrides it undoes, if the index stays.
+    pub undoes: Option<String>,
+    /// What does not go back.
+    pub warning: Option<String>,
+}
+
+/// Finds out what a rollback takes. This only reads.
+pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
+    let key = &request.placement;
+    let placement = read_placement(hub, key).await?;
+    require_external(&placement)?;
+    let runs = runs(hub, key).await?;
+    let indexes = indexes(hub, key).await?;
+    let bindings = bindings(hub, key).await?;
+    let running = running(&key.name, &bindings);
+    let history = History::of(
+        &placement,
+        runs.iter().collect(),
+        &Vec::from_iter(&bindings),
+    );
+    let undone = override_change(request, &history, &running);
+    let (index, before) = if let Some((index, run)) = undone {
+        (index, Some(run))
+    } else {
+        let mut ran = ran(&key.name, &runs, &running);
+        ran.retain(|index| !history.has_only_failed(*index));
+        let index = target(&key.name, request.to, &indexes, &running, &ran)?;
+        (index, history.run_after(index))
+    };
+    let undoes = undone.map(|(_, run)| run);
+    let is_same =
+        |run: &&UpdateRun| goes_to(run, index) && has_same_overrides(run, request, undoes);
+    if let Some(same) = runs.iter().find(is_same) {
+        return Ok(Plan::UnderWay(same.name_any(), index));
+    }
+    let strategy = strategy(request, &runs)?;
+    require_strategy(hub, key, &strategy).await?;
+    let spec = UpdateRunSpec {
+        placement_name: key.name.clone(),
+        resource_snapshot_index: Some(index.to_string()),
+        staged_rollout_strategy_name: strategy,
+        state: Some(RunState::Run),
+        ..like_the_last(&runs)
+    };
+    let name = name(&placement, index, &runs);
+    let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
+    let mut warning = None;
+    if !request.current_overrides {
+        warning = overrides::check(hub, &history, &bindings, &Goal { index, before }).await?;
+        let annotation = (
+            OVERRIDES_BEFORE.to_owned(),
+            before.unwrap_or(&name).to_owned(),
+        );
+        run.annotations_mut().extend([annotation]);
+    }
+    let had: Vec<String> = running.iter().map(u64::to_string).collect();
+    let under_way = runs.iter().filter(|run| is_under_way(run));
+    Ok(Plan::Create(Box::new(Rollback {
+        run,
+        from: had.join(", "),
+        to: index,
+        ends: under_way.map(ResourceExt::name_any).collect(),
+        undoes: undoes.map(str::to_owned),
+        warning,
+    })))
+}
+
+/// The index that stays and the run to undo, if the last change was only one of overrides.
+fn override_change<'a>(
+    request: &Request,
+    history: &History<'a>,
+    running: &BTreeSet<u64>,
+) -> Option<(u64, &'a str)> {
+    let index = *running
+        .last()
+        .filter(|_| request.to.is_none() && !request.current_overrides)?;
+    Some((index, history.override_change(index)?))
+}
+
+/// Whether a run to the same index also brings the overrides that the request asks for.
+fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) -> bool {
+    match run.annotations().get(OVERRIDES_BEFORE) {
+        Some(before) => !request.current_overrides && undoes.is_none_or(|undone| undone == before),
+        None => request.current_overrides,
+    }
+}
+
+async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
+    let api: Api<Placement> = api_in(hub.client().clone(), &key.namespace);
+    let found = objects::get(&api, &key.name).await;
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    found.ok_or_else(|| {
+        let scope = Scope::of_namespace(Some(&key.namespace));
+        format!("there is no {} {}", Placement::kind(&scope), key.name).into()
+    })
+}
+
+/// A run moves clusters under External only.
+fn require_external(placement: &Placement) -> Result<(), Failure> {
+    let type_ = placement
+        .spec
+        .strategy
+        .as_ref()
+        .and_then(|strategy| strategy.type_)
+        .unwrap_or(RolloutStrategyType::RollingUpdate);
+    match type_ {
+        RolloutStrategyType::External => Ok(()),
+        RolloutStrategyType::RollingUpdate => Err(format!(
+            "placement {} uses RollingUpdate: its clusters follow the resources on the hub. To go back, apply the \
+             earlier manifests and overrides on the hub, which then rolls them out. Rollbacks by index work only \
+             if spec.strategy.type is External",
+            ObjectKey::of(placement)
+        )
+        .into()),
+    }
+}
+
+/// What of a placement there is of a kind, by its label.
+async fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> Result<(Api<K>, ListParams), Failure> {
+    let api: Api<K> = api_in(hub.client().clone(), &key.namespace);
+    let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+    Ok((api, ListParams::default().labels(&selector)))
+}
+
+/// The runs of the placement, the newest last.
+async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
+    let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
+    let runs = objects::list(&api, None).await;
+    let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
+    runs.retain(|run| run.spec.placement_name == key.name);
+    runs.stable_sort_by_key(|run| {
+        let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
+        (created, run.metadata.name.clone())
+    });
+    Ok(runs)
+}
+
+/// Indexes of which every snapshot is there. Without their content, which may be large.
+async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
+    let (api, of) = owned::<Snapshot>(hub, key).await?;
+    let list = api.list_metadata(&of).await;
+    let list = list
+        .map_err(ApiError::from_kube)
+        .map_err(|error| api_failure("reading the resource snapshots", &error))?;
+    Ok(complete(&list.items))
+}
+
+fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
+    let mut groups: BTreeMap<u64, (usize, Option<usize>)> = BTreeMap::new();
+    for snapshot in snapshots {
+        let index = snapshot.labels().get(labels::RESOURCE_INDEX);
+        let Some(index) = index.and_then(|index| index.parse().ok()) else {
+            continue;
+        };
+        let parts = snapshot
+            .annotations()
+            .get(labels::NUMBER_OF_RESOURCE_SNAPSHOTS);
+        let (there, of) = groups.entry(index).or_default();
+        *there += 1;
+        *of = of.or_else(|| parts.and_then(|parts| parts.parse().ok()));
+    }
+    let whole = groups
+        .into_iter()
+        .filter(|(_, (there, of))| of.is_some_and(|of| *there >= of));
+    whole.map(|(index, _)| index).collect()
+}
+
+async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
+    let (api, of) = owned::<Binding>(hub, key).await?;
+    let list = objects::list(&api, of.label_selector.as_deref()).await;
+    list.map_err(|error| api_failure("reading the bindings", &error))
+}
+
+/// Indexes that clusters of the placement are to run.
+fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
+    let bound = bindings
+        .iter()
+        .filter(|binding| binding.spec.state != BindingState::Unscheduled);
+    bound
+        .filter_map(|binding| index_of(placement, &binding.spec.resource_snapshot_name))
+        .collect()
+}
+
+/// Indexes that are known to have run on a cluster: by what clusters are to run, and by what runs say that they
+/// have begun with, and that clusters had before.
+fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet<u64> {
+    let mut ran = running.clone();
+    for status in runs.iter().filter_map(|run| run.status.as_ref()) {
+        let stages = status.stages_status.iter().flatten();
+        let clusters: Vec<_> = stages.flat_map(|stage| &stage.clusters).collect();
+        let had = clusters
+            .iter()
+            .filter_map(|cluster| cluster.previous.as_ref());
+        let had = had.filter_map(|had| had.resource_snapshot_name.as_deref());
+        ran.extend(had.filter_map(|had| index_of(placement, had)));
+        let has_begun = clusters.iter().any(|cluster| {
+            let conditions = cluster.conditions.as_deref().unwrap_or_default();
+            find(conditions, RunCondition::Started.as_str()).is_some_and(|c| c.status == "True")
+        });
+        let used = status.resource_snapshot_index_used.as_deref();
+        ran.extend(
+            used.filter(|_| has_begun)
+                .and_then(|used| used.parse::<u64>().ok()),
+        );
+    }
+    ran
+}
+
+/// What the newest run says of failures and of clusters that come and go.
+fn like_the_last(runs: &[UpdateRun]) -> UpdateRunSpec {
+    let last = runs.last().map(|run| run.spec.clone()).unwrap_or_default();
+    UpdateRunSpec {
+        failure_threshold: last.failure_threshold,
+        membership_changes: last.membership_changes,
+        ..UpdateRunSpec::default()
+    }
+}
+
+/// The index in the name of a snapshot.
+fn index_of(placement: &str, snapshot: &str) -> Option<u64> {
+    let rest = snapshot.strip_prefix(placement)?.strip_prefix('-')?;
+    let index = rest.strip_suffix("-snapshot")?.parse().ok()?;
+    (names::master_snapshot(placement, index) == snapshot).then_some(index)
+}
+
+/// The index to go back to.
+fn target(
+    placement: &str,
+    to: Option<u64>,
+    indexes: &BTreeSet<u64>,
+    running: &BTreeSet<u64>,
+    ran: &BTreeSet<u64>,
+) -> Result<u64, Failure> {
+    let listed = || {
+        let all: Vec<String> = indexes.iter().map(u64::to_string).collect();
+        match all.as_slice() {
+            [] => "it has no resource snapshots".to_owned(),
+            all => format!("available: {}", all.join(", ")),
+        }
+    };
+    let Some(newest) = running.last() else {
+        return Err(format!(
+            "placement {placement} has not been deployed to any cluster yet, so there is nothing to roll back"
+        )
+        .into());
+    };
+    let Some(to) = to else {
+        let earlier = |index: &&u64| ran.contains(*index);
+        let earlier = indexes.range(..newest).rev().find(earlier).copied();
+        return earlier.ok_or_else(|| {
+            format!(
+                "the clusters of placement {placement} run index {newest}, and no earlier version is known to have \
+                 run on a cluster; choose one with --to; {}",
+                listed()
+            )
+            .into()
+        });
+    };
+    if !indexes.contains(&to) {
+        return Err(format!(
+            "placement {placement} has no resource snapshot with index {to}; {}",
+            listed()
+        )
+        .into());
+    }
+    if running.iter().eq([&to]) {
+        return Err(format!("the clusters of placement {placement} already run index {to}").into());
+    }
+    Ok(to)
+}
+
+/// Whether a run that has not ended brings an index.
+fn goes_to(run: &UpdateRun, index: u64) -> bool {
+    let wanted = run.spec.resource_snapshot_index.as_deref();
+    let should_run = run.spec.state == Some(RunState::Run);
+    should_run
+        && !has_ended(run)
+        && run.metadata.deletion_timestamp.is_none()
+        && wanted.and_then(|wanted| wanted.parse().ok()) == Some(index)
+}
+
+fn strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
+    if let Some(name) = &request.strategy {
+        return Ok(name.clone());
+    }
+    let newest = runs
+        .last()
+        .map(|run| run.spec.staged_rollout_strategy_name.clone());
+    newest.ok_or_else(|| {
+        format!(
+            "placement {} has no update run to take the strategy from; name a strategy with --strategy",
+            request.placement.name
+        )
+        .into()
+    })
+}
+
+/// Whether the strategy is there; one that may not be read is left to the hub.
+async fn require_strategy(hub: &Writer, key: &ObjectKey, name: &str) -> Result<(), Failure> {
+    let api: Api<UpdateStrategy> = api_in(hub.client().clone(), &key.namespace);
+    match api.get_opt(name).await.map_err(ApiError::from_kube) {
+        Ok(Some(_)) | Err(ApiError::Rejected(_)) => Ok(()),
+        Ok(None) => {
+            let scope = Scope::of_namespace(Some(&key.namespace));
+            let kind = UpdateStrategy::kind(&scope);
+            Err(format!("there is no {kind} {name}; name another one with --strategy").into())
+        }
+        Err(error) => Err(api_failure("reading the strategy", &error)),
+    }
+}
+
+/// A name that the same placement, index and runs before give again, and others don't.
+fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
+    let mut seen: Vec<&str> = runs
+        .iter()
+        .filter_map(|run| run.metadata.uid.as_deref())
+        .collect();
+    seen.sort_unstable();
+    let uid = placement.metadata.uid.as_deref().unwrap_or_default();
+    let all = format!("{uid}/{index}/{}", seen.join(","));
+    let digest = Digest::of_bytes(all.as_bytes()).to_string();
+    let suffix = digest.get(..SUFFIX).unwrap_or(&digest);
+    let tail = format!("-rollback-{index}-{suffix}");
+    let of: String = placement
+        .name_any()
+        .chars()
+        .take(LONGEST_NAME.saturating_sub(tail.len()))
+        .collect();
+    format!("{}{tail}", of.trim_end_matches(['-', '.']))
+}
+
+/// Creates the run of a rollback.
+pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
+    let scope = Scope::of(new);
+    let kind = ApiResource::erase::<UpdateRun>(&scope);
+    let mut object = kube::core::DynamicObject::new(&new.name_any(), &kind);
+    object.metadata.namespace = new.metadata.namespace.clone();
+    object.metadata.annotations = new.metadata.annotations.clone();
+    object.data = serde_json::json!({ "spec": new.spec });
+    match hub.create_dyn(&kind, &object).await {
+        // Somebody did the same at the same moment.
+        Ok(_) | Err(ApiError::AlreadyExists(_)) => Ok(()),
+        Err(error) => Err(api_failure("creating the run", &error)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,94 @@
+//! The overrides that a rollback brings back, and what it can't bring back.
+
+use std::collections::BTreeSet;
+
+use kube::Api;
+use windlass_api::ObjectKey;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
+use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
+use windlass_api::scoped::Binding;
+use windlass_api::text::natural_order;
+use windlass_cluster::{ApiError, Writer};
+use windlass_plan::owner::named_by;
+use windlass_plan::placement::history::History;
+
+use crate::{Failure, api_failure};
+
+/// How many clusters a warning names.
+const NAMED: usize = 5;
+
+/// Where a rollback goes.
+pub struct Goal<'a> {
+    pub index: u64,
+    /// The run before which the clusters ran it; none if no run has come since.
+    pub before: Option<&'a str>,
+}
+
+/// Checks that the overrides of the goal can come back. Returns a warning if some clusters get the current ones.
+pub async fn check(
+    hub: &Writer,
+    history: &History<'_>,
+    bindings: &[Binding],
+    goal: &Goal<'_>,
+) -> Result<Option<String>, Failure> {
+    let ran = history.before(goal.index, goal.before).unwrap_or_default();
+    let (mut needed, mut unknown) = (BTreeSet::new(), Vec::new());
+    for binding in bindings
+        .iter()
+        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
+    {
+        let cluster = binding.spec.target_cluster.as_str();
+        match ran.get(cluster) {
+            Some(ran) => {
+                let has = named_by(&binding.spec);
+                needed.extend(ran.snapshots().into_iter().filter(|key| !has.contains(key)));
+            }
+            None => unknown.push(cluster),
+        }
+    }
+    for key in needed {
+        if is_gone(hub, &key).await? {
+            return Err(format!(
+                "the clusters can't get back what they ran with index {}, because override snapshot {key} no longer \
+                 exists; nothing was changed; to go back with the current overrides, add --current-overrides",
+                goal.index
+            )
+            .into());
+        }
+    }
+    Ok(warning(unknown, goal.index).filter(|_| history.has_overrides()))
+}
+
+fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
+    clusters.stable_sort_by(|a, b| natural_order(a, b));
+    clusters.dedup();
+    let more = match clusters.len().saturating_sub(NAMED) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    clusters.truncate(NAMED);
+    (!clusters.is_empty()).then(|| {
+        format!(
+            "No update run records that index {index} ran on {}{more}, so the current overrides apply there",
+            clusters.join(", ")
+        )
+    })
+}
+
+/// If the user may not read the snapshot, the hub checks it before the run changes a cluster.
+async fn is_gone(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
+    let client = hub.client().clone();
+    let exists = if key.namespace.is_empty() {
+        let api = Api::<ClusterResourceOverrideSnapshot>::all(client);
+        api.get_opt(&key.name).await.map(|found| found.is_some())
+    } else {
+        let api = Api::<ResourceOverrideSnapshot>::namespaced(client, &key.namespace);
+        api.get_opt(&key.name).await.map(|found| found.is_some())
+    };
+    match exists.map_err(ApiError::from_kube) {
+        Ok(exists) => Ok(!exists),
+        Err(ApiError::Rejected(_)) => Ok(false),
+        Err(error) => Err(api_failure("reading the override snapshots", &error)),
+    }
+}

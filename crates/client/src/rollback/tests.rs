@@ -1,0 +1,182 @@
+use serde_json::json;
+
+use super::*;
+
+fn placement(name: &str, strategy: &serde_json::Value) -> Placement {
+    serde_json::from_value(json!({
+        "metadata": { "name": name, "uid": "p" },
+        "spec": { "resourceSelectors": [], "strategy": strategy },
+    }))
+    .unwrap()
+}
+
+fn run_of(index: Option<&str>, state: &str, uid: &str) -> UpdateRun {
+    serde_json::from_value(json!({
+        "metadata": { "name": uid, "uid": uid },
+        "spec": { "placementName": "web", "stagedRolloutStrategyName": "s",
+                  "resourceSnapshotIndex": index, "state": state },
+    }))
+    .unwrap()
+}
+
+#[test]
+fn where_to_go_back_to() {
+    type Row = (
+        Option<u64>,
+        &'static [u64],
+        &'static [u64],
+        &'static [u64],
+        Result<u64, &'static str>,
+    );
+    // What is asked for, what is there, what the clusters run, what is known to have run.
+    let rows: [Row; 10] = [
+        (None, &[1, 2, 3], &[3], &[1, 2, 3], Ok(2)),
+        (None, &[1, 3, 5], &[5], &[3, 5], Ok(3)),
+        // 4 was applied and fixed before any run: nobody wants it back.
+        (None, &[3, 4, 5], &[5], &[3, 5], Ok(3)),
+        // A rollout that is half done goes back to where it came from.
+        (None, &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
+        (
+            None,
+            &[2, 3, 4],
+            &[3],
+            &[3],
+            Err("is known to have run on a cluster; choose one with --to; available: 2, 3, 4"),
+        ),
+        (
+            None,
+            &[0, 1],
+            &[],
+            &[],
+            Err("placement web has not been deployed to any cluster"),
+        ),
+        (Some(1), &[1, 2, 3], &[3], &[3], Ok(1)),
+        (
+            Some(7),
+            &[1, 3],
+            &[3],
+            &[3],
+            Err("no resource snapshot with index 7; available: 1, 3"),
+        ),
+        (Some(3), &[1, 3], &[3], &[3], Err("already run index 3")),
+        (Some(2), &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
+    ];
+    for (to, there, running, ran, expected) in rows {
+        let set = |list: &[u64]| list.iter().copied().collect();
+        let found = target("web", to, &set(there), &set(running), &set(ran));
+        let found = found.map_err(|error| error.to_string());
+        match expected {
+            Ok(index) => assert_eq!(found, Ok(index)),
+            Err(text) => assert!(found.as_ref().is_err_and(|e| e.contains(text)), "{found:?}"),
+        }
+    }
+}
+
+#[test]
+fn what_has_run_is_what_runs_have_begun_with_and_clusters_had() {
+    let run = |used: &str, started: bool, had: Option<&str>| -> UpdateRun {
+        let mut run = run_of(None, "Run", used);
+        let status = if started { "True" } else { "False" };
+        run.status = serde_json::from_value(json!({
+            "resourceSnapshotIndexUsed": used,
+            "stagesStatus": [{ "stageName": "a", "clusters": [{
+                "clusterName": "east",
+                "previous": had.map(|name| json!({ "resourceSnapshotName": name })),
+                "conditions": [{ "type": "Started", "status": status, "reason": "R", "message": "",
+                                 "lastTransitionTime": "2026-01-01T00:00:00Z" }],
+            }] }],
+        }))
+        .unwrap();
+        run
+    };
+    let runs = [
+        run("3", true, Some("web-1-snapshot")),
+        run("4", false, None),
+        run("5", true, Some("other-2-snapshot")),
+        run_of(Some("6"), "Initialize", "new"),
+    ];
+    assert_eq!(ran("web", &runs, &[7].into()), [1, 3, 5, 7].into());
+}
+
+#[test]
+fn failures_and_membership_are_treated_as_in_the_last_run() {
+    let mut runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
+    assert_eq!(like_the_last(&[]), UpdateRunSpec::default());
+    runs[1].spec.failure_threshold =
+        serde_json::from_value(json!({ "maxFailures": 1, "onExceeded": "Stop" })).unwrap();
+    runs[1].spec.membership_changes = serde_json::from_value(json!("Fail")).unwrap();
+    let like = like_the_last(&runs);
+    assert_eq!(like.failure_threshold, runs[1].spec.failure_threshold);
+    assert_eq!(like.membership_changes, runs[1].spec.membership_changes);
+    assert_eq!(like.state, None, "nothing else");
+}
+
+#[test]
+fn a_placement_that_rolls_itself_is_refused_with_what_to_do() {
+    for strategy in [json!(null), json!({}), json!({ "type": "RollingUpdate" })] {
+        let error = require_external(&placement("web", &strategy)).unwrap_err();
+        assert!(
+            error.to_string().contains("apply the earlier manifests"),
+            "{error}"
+        );
+    }
+    require_external(&placement("web", &json!({ "type": "External" }))).unwrap();
+}
+
+#[test]
+fn snapshots_that_are_whole_count() {
+    let snapshot = |index: &str, of: Option<&str>| -> PartialObjectMeta<Snapshot> {
+        let mut meta = json!({ "name": "s", "labels": { labels::RESOURCE_INDEX: index } });
+        if let Some(of) = of {
+            meta["annotations"] = json!({ labels::NUMBER_OF_RESOURCE_SNAPSHOTS: of });
+        }
+        serde_json::from_value(json!({ "metadata": meta })).unwrap()
+    };
+    let all = [
+        snapshot("0", Some("1")),
+        snapshot("1", None),
+        snapshot("1", Some("2")),
+        snapshot("2", Some("2")),
+        snapshot("3", None),
+        snapshot("x", Some("1")),
+    ];
+    assert_eq!(complete(&all), [0, 1].into());
+    for (name, expected) in [
+        ("web-3-snapshot", Some(3)),
+        ("web-3-1", None),
+        ("web-03-snapshot", None),
+        ("other-3-snapshot", None),
+        ("", None),
+    ] {
+        assert_eq!(index_of("web", name), expected, "{name}");
+    }
+}
+
+#[test]
+fn names_are_the_same_for_the_same_and_differ_else() {
+    let web = placement("web", &json!({}));
+    let runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
+    let first = name(&web, 4, &runs);
+    assert!(first.starts_with("web-rollback-4-"), "{first}");
+    assert_eq!(first, name(&web, 4, &runs));
+    assert_ne!(first, name(&web, 4, &runs[..1]));
+    assert_ne!(first, name(&web, 3, &runs));
+    let long = name(
+        &placement(&format!("{}-x", "n".repeat(44)), &json!({})),
+        1234,
+        &[],
+    );
+    assert!(long.len() <= LONGEST_NAME && !long.contains("--"), "{long}");
+}
+
+#[test]
+fn a_run_that_does_it_already_is_found() {
+    for (index, state, expected) in [
+        (Some("4"), "Run", true),
+        (Some("4"), "Stop", false),
+        (Some("3"), "Run", false),
+        (None, "Run", false),
+    ] {
+        assert_eq!(goes_to(&run_of(index, state, "a"), 4), expected);
+    }
+}

@@ -1,0 +1,284 @@
+//! Reads update runs, changes their state and approves their stages. Writes are patches, so unknown fields stay.
+
+use kube::Resource;
+use kube::core::ApiResource;
+use serde_json::{Value, json};
+use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::run::RunState;
+use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
+use windlass_api::{Condition, ObjectKey};
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_hub::caches::scoped::api_in;
+use windlass_status::conditions;
+use windlass_views::naming::run_text;
+use windlass_views::run::is_under_way;
+use windlass_views::table::line;
+
+use crate::{Failure, api_failure, objects};
+
+/// The run with that key.
+pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
+    let run = once::get(
+        &api_in::<UpdateRun>(hub.client().clone(), &key.namespace),
+        &key.name,
+    )
+    .await
+    .map_err(|error| refused("reading the run", &error, &key.namespace))?;
+    let run = run.complete().map_err(|error| line(error.message()))?.pop();
+    let hint = hint(&key.namespace);
+    run.ok_or_else(|| format!("there is no {}{hint}", run_text(key)).into())
+}
+
+/// What may be missing where no namespace was given.
+fn hint(namespace: &str) -> &'static str {
+    match namespace {
+        "" => " (for a StagedUpdateRun, add -n NAMESPACE)",
+        _ => "",
+    }
+}
+
+/// What failed, and why; a user with rights in only one namespace gets a hint.
+pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
+    let why = api_failure(doing, error);
+    match error {
+        ApiError::Rejected(_) => format!("{why}{}", hint(namespace)).into(),
+        _ => why,
+    }
+}
+
+/// How often a change is tried again that met somebody else's.
+const TRIES: usize = 5;
+
+/// Other runs of the same placement that are under way. Not being allowed to look is no reason to stop.
+pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
+    let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
+    let runs = once::list(&api_in::<UpdateRun>(hub.client().clone(), namespace), None).await;
+    let runs = runs.unwrap_or_default();
+    objects::warn_unreadable(&runs.unreadable);
+    let mut names = Vec::new();
+    for other in runs.objects {
+        if other.spec.placement_name == run.spec.placement_name
+            && other.metadata.uid != run.metadata.uid
+            && is_under_way(&other)
+        {
+            names.extend(other.metadata.name);
+        }
+    }
+    names
+}
+
+/// Changes `spec.state`, unless somebody else has changed it since the run was read.
+pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
+    let mut patch = Vec::new();
+    // Somebody else may have said something else meanwhile.
+    if let Some(before) = run.spec.state {
+        patch.push(json!({ "op": "test", "path": "/spec/state", "value": before }));
+    }
+    patch.push(json!({ "op": "add", "path": "/spec/state", "value": state }));
+    let patch = serde_json::from_value(Value::Array(patch))?;
+    let name = run.metadata.name.as_deref().unwrap_or_default();
+    let kind = ApiResource::erase::<UpdateRun>(&Scope::of(run));
+    let namespace = run.metadata.namespace.as_deref();
+    match hub.json_patch_dyn(&kind, namespace, name, &patch).await {
+        Ok(_) => Ok(()),
+        Err(ApiError::Conflict(_)) => Err(
+            "somebody else has just changed the run's state; check the run and try again".into(),
+        ),
+        Err(error) => Err(api_failure("changing the run's state", &error)),
+    }
+}
+
+/// The result of an approval.
+pub enum Approved {
+    /// Somebody was faster.
+    Before,
+    /// By this user, if the API server records that.
+    By(Option<String>),
+}
+
+/// Approves a request of a run. The condition's message names the `tool`.
+pub async fn approve_request(
+    hub: &Writer,
+    run: &UpdateRun,
+    request: &str,
+    tool: &str,
+) -> Result<Approved, Failure> {
+    let key = ObjectKey::of(run);
+    for _ in 0..TRIES {
+        let live = read_request(hub, &key.namespace, request).await?;
+        if live.spec.parent_stage_rollout != key.name {
+            return Err(format!(
+                "approval request {request} belongs to run {}, not to this one",
+                live.spec.parent_stage_rollout
+            )
+            .into());
+        }
+        if is_of_another(&live, run) {
+            return Err(format!(
+                "approval request {request} belongs to an earlier run with this name. The hub recreates it; try \
+                 again in a moment"
+            )
+            .into());
+        }
+        let Some(patch) = approval(&live, tool, clock::now()) else {
+            return Ok(Approved::Before);
+        };
+        let patch = serde_json::from_value(patch)?;
+        let kind = ApiResource::erase::<ApprovalRequest>(&Scope::of(&live));
+        let namespace = live.metadata.namespace.as_deref();
+        let sent = hub.json_patch_status_dyn(&kind, namespace, request, &patch);
+        match sent.await {
+            Ok(answer) => {
+                let by = answer.data.pointer("/status/approvedBy");
+                return Ok(Approved::By(by.and_then(Value::as_str).map(str::to_owned)));
+            }
+            Err(ApiError::Conflict(_)) => {}
+            Err(error) => return Err(api_failure("approving", &error)),
+        }
+    }
+    Err(format!("approval request {request} keeps changing").into())
+}
+
+async fn read_request(
+    hub: &Writer,
+    namespace: &str,
+    name: &str,
+) -> Result<ApprovalRequest, Failure> {
+    let api = api_in::<ApprovalRequest>(hub.client().clone(), namespace);
+    let found = api.get_opt(name).await.map_err(ApiError::from_kube);
+    let found = found.map_err(|error| api_failure("reading the approval request", &error))?;
+    found.ok_or_else(|| {
+        format!(
+            "there is no approval request {name} yet. The hub creates it; try again in a moment"
+        )
+        .into()
+    })
+}
+
+/// Whether a request belongs to a run that had the same name.
+fn is_of_another(live: &ApprovalRequest, run: &UpdateRun) -> bool {
+    let owners = live.metadata.owner_references.iter().flatten();
+    let mut uids = owners.map(|owner| Some(&owner.uid));
+    uids.next()
+        .is_some_and(|uid| uid != run.metadata.uid.as_ref())
+}
+
+/// The patch that approves a request as it was read; none when it is approved.
+fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
+    let list = live
+        .status
+        .as_ref()
+        .and_then(|status| status.conditions.as_deref());
+    let is_about = |condition: &&Condition| {
+        condition.observed_generation.is_none()
+            || condition.observed_generation == live.metadata.generation
+    };
+    let found = list.and_then(|list| conditions::find(list, RunCondition::Approved.as_str()));
+    if found
+        .filter(is_about)
+        .is_some_and(|condition| conditions::status(condition) == Status::True)
+    {
+        return None;
+    }
+    let mut conditions: Vec<Condition> = list.unwrap_or_default().to_vec();
+    conditions::set(
+        &mut conditions,
+        conditions::NewCondition {
+            type_: RunCondition::Approved.as_str(),
+            status: Status::True,
+            // KubeFleet's kubectl plugin gives the same reason.
+            reason: &format!("{}Approved", ApprovalRequest::kind(&Scope::of(live))),
+            message: format!("Approved with {tool}"),
+            observed_generation: live.metadata.generation,
+        },
+        now,
+    );
+    let value = match (&live.status, list) {
+        (None, _) => {
+            json!({ "op": "add", "path": "/status", "value": { "conditions": conditions } })
+        }
+        (Some(_), _) => json!({ "op": "add", "path": "/status/conditions", "value": conditions }),
+    };
+    let mut patch = vec![
+        json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version }),
+        value,
+    ];
+    // One that was withdrawn may have left it.
+    if live
+        .status
+        .as_ref()
+        .is_some_and(|status| status.approved_by.is_some())
+    {
+        patch.push(json!({ "op": "remove", "path": "/status/approvedBy" }));
+    }
+    Some(Value::Array(patch))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_approval_is_as_the_peer_writes_it() {
+        let now = "2026-01-01T00:05:00Z".parse().unwrap();
+        for (namespace, reason) in [
+            ("", "ClusterApprovalRequestApproved"),
+            ("web", "ApprovalRequestApproved"),
+        ] {
+            let live = request().within(namespace);
+            let patch = approval(&live, "windlass run approve", now).unwrap();
+            let condition = patch.pointer("/1/value/conditions/0").unwrap();
+            assert_eq!(condition["type"], "Approved");
+            assert_eq!(condition["status"], "True");
+            assert_eq!(condition["reason"], reason);
+            assert_eq!(condition["observedGeneration"], 1);
+            assert_eq!(patch.pointer("/0/value").unwrap(), "7");
+            let mut approved = live;
+            approved.status = serde_json::from_value(json!({ "conditions": [condition] })).unwrap();
+            assert_eq!(approval(&approved, "windlass run approve", now), None);
+        }
+    }
+
+    #[test]
+    fn a_name_that_an_approval_has_left_goes() {
+        let now = "2026-01-01T00:05:00Z".parse().unwrap();
+        let mut left = request();
+        left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
+        let patch = approval(&left, "windlass run approve", now).unwrap();
+        let removed = json!({ "op": "remove", "path": "/status/approvedBy" });
+        assert_eq!(patch.pointer("/2"), Some(&removed));
+        assert_eq!(
+            approval(&request(), "windlass run approve", now)
+                .unwrap()
+                .pointer("/2"),
+            None
+        );
+    }
+
+    pub fn request() -> ApprovalRequest {
+        serde_json::from_value(json!({
+            "metadata": { "name": "web-3-after-canary", "generation": 1, "resourceVersion": "7" },
+            "spec": { "parentStageRollout": "web-3", "targetStage": "canary" },
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn who_may_look_in_a_namespace_only_is_told_to_name_it() {
+        let rejected = ApiError::Rejected("forbidden at the cluster scope".into());
+        let outage = ApiError::transient("away");
+        for (error, namespace, expected) in [
+            (&rejected, "", true),
+            (&rejected, "shop", false),
+            (&outage, "", false),
+        ] {
+            let text = super::refused("reading the runs", error, namespace).to_string();
+            assert_eq!(
+                text.ends_with("(for a StagedUpdateRun, add -n NAMESPACE)"),
+                expected,
+                "{text}"
+            );
+        }
+    }
+}

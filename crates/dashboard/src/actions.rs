@@ -1,0 +1,101 @@
+//! Approves, stops, resumes and rolls back, with the same code as the commands.
+//!
+//! A confirmation page carries a digest of its question. The action runs only if the question is still the same, so
+//! a page that stayed open can't approve another stage or roll back to another version.
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_client::rollback::{self, Plan};
+use windlass_client::{Failure, runs};
+use windlass_cluster::Writer;
+use windlass_plan::owner::placement_of_run;
+use windlass_views::run::step::{self, Step};
+use windlass_views::run::view;
+
+use crate::model::run::Question;
+use crate::route::Action;
+
+/// An action that is possible now.
+pub struct Prepared {
+    pub question: Question,
+    run: UpdateRun,
+    write: Write,
+}
+
+enum Write {
+    Approval(String),
+    State(RunState),
+    Create(Box<UpdateRun>),
+}
+
+/// Reads the run, and finds out what the action would do.
+pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Prepared, Failure> {
+    let run = runs::read(hub, key).await?;
+    let state = |step| match step {
+        Step::To(state) => Ok(Write::State(state)),
+        Step::Nothing(why) => Err(why),
+    };
+    let (question, write) = match action {
+        Action::Approve(request) => {
+            let question = Question::approve(&run, &view::of(&run), &request);
+            let late = || format!("{key} does not wait for approval request {request}");
+            (question.ok_or_else(late)?, Write::Approval(request))
+        }
+        Action::Stop => (Question::stop(&run), state(step::stopping(&run)?)?),
+        Action::Resume => {
+            let write = state(step::resuming(&run)?)?;
+            (
+                Question::resume(&run, &runs::others(hub, &run).await),
+                write,
+            )
+        }
+        Action::Rollback => {
+            let request = rollback::Request {
+                placement: placement_of_run(&run),
+                to: None,
+                strategy: None,
+                current_overrides: false,
+            };
+            match rollback::plan(hub, &request).await? {
+                Plan::Create(plan) => (
+                    Question::rollback(&run, &plan),
+                    Write::Create(Box::new(plan.run)),
+                ),
+                Plan::UnderWay(name, index) => {
+                    return Err(format!("{name} already rolls back to version {index}").into());
+                }
+            }
+        }
+    };
+    Ok(Prepared {
+        question,
+        run,
+        write,
+    })
+}
+
+impl Prepared {
+    /// Returns the run that shows the result.
+    pub async fn carry_out(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
+        if self.question.digest() != confirmed {
+            return Err(format!(
+                "{} has changed since you were asked; check it and try again",
+                self.run.name_any()
+            )
+            .into());
+        }
+        match &self.write {
+            Write::Approval(request) => {
+                runs::approve_request(hub, &self.run, request, "the dashboard").await?;
+            }
+            Write::State(state) => runs::set_state(hub, &self.run, *state).await?,
+            Write::Create(new) => {
+                rollback::create(hub, new).await?;
+                return Ok(ObjectKey::of(&**new));
+            }
+        }
+        Ok(ObjectKey::of(&self.run))
+    }
+}

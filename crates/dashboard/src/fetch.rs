@@ -1,0 +1,250 @@
+//! What pages read on demand with the viewer's credentials, because it is too large to watch or is on a member.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt};
+use serde_json::json;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, Placement, Snapshot};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
+use windlass_client::comparison::{Compared, Comparison, Objects, reported};
+use windlass_client::member_clusters::{Members, Use};
+use windlass_client::objects::existing;
+use windlass_client::plan::{self, input, proposal};
+use windlass_cluster::{ApiError, clock, files};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::Target;
+use windlass_member::preview::Question;
+use windlass_plan::content::{Content, hashes_of};
+use windlass_plan::overrides::copies::copy_of;
+use windlass_plan::overrides::pinned::labels_for;
+use windlass_plan::overrides::version::Version;
+use windlass_plan::owner::named_by;
+use windlass_plan::render::{self, Refusal};
+use windlass_plan::snapshots::{Group, Groups};
+use windlass_render::manifest::Manifest;
+use windlass_status::freshness::lag;
+
+use crate::model::notice::Problem;
+use crate::model::placement::unhealthy;
+
+/// The content of one version of a placement, with envelopes opened.
+pub async fn content(
+    client: &Client,
+    placement: &ObjectKey,
+    (index, group): (u64, &Group),
+    filter: &ApiFilter,
+) -> Result<Content, Problem> {
+    let api: Api<Snapshot> = api_in(client.clone(), &placement.namespace);
+    let mut objects = Vec::new();
+    for part in group.objects() {
+        let part = api
+            .get(&part.name_any())
+            .await
+            .map_err(|error| unread("resource snapshots", error))?;
+        objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
+    }
+    let hashes = hashes_of(&objects);
+    let opened = render::open_stored(group, objects, &[], filter);
+    Ok(opened.into_content(placement.clone(), (index, group), hashes))
+}
+
+fn unread(resource: &str, error: kube::Error) -> Problem {
+    match ApiError::from_kube(error) {
+        ApiError::NotFound(message) => Problem::Absent(message),
+        ApiError::Rejected(message) => Problem::Forbidden {
+            resource: resource.to_owned(),
+            verbs: "get",
+            message,
+        },
+        error => Problem::of(resource.to_owned(), &error),
+    }
+}
+
+/// A placement on one cluster.
+pub struct Delivery {
+    pub client: Client,
+    pub filter: ApiFilter,
+    pub placement: Arc<Placement>,
+    pub binding: Arc<Binding>,
+    pub groups: Groups,
+    pub cluster: Result<Arc<MemberCluster>, Problem>,
+}
+
+impl Delivery {
+    /// The version that the binding asks for, and its manifests after overrides. During a rollout, this can be older
+    /// than what the hub has.
+    pub async fn desired(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
+        let spec = &self.binding.spec;
+        let group = self
+            .groups
+            .by_name(&spec.resource_snapshot_name)
+            .ok_or_else(|| {
+                Problem::Absent(match spec.resource_snapshot_name.as_str() {
+                    "" => "The rollout has not reached this cluster yet.".to_owned(),
+                    name => format!("Resource snapshot {name} does not exist."),
+                })
+            })?;
+        let content = content(
+            &self.client,
+            &ObjectKey::of(&*self.placement),
+            group,
+            &self.filter,
+        )
+        .await?;
+        let mut overrides = Vec::new();
+        for key in named_by(spec) {
+            let version = self.override_version(&key).await;
+            let version = version.or_else(|error| copy_of(&self.binding, &key).ok_or(error));
+            overrides.push(Ok(
+                version.map_err(|error| unread("override snapshots", error))?
+            ));
+        }
+        let labels = match &self.cluster {
+            Ok(cluster) => cluster.labels().clone(),
+            Err(_) if overrides.is_empty() => BTreeMap::new(),
+            // Overrides depend on the cluster's labels.
+            Err(problem) => return Err(problem.clone()),
+        };
+        match render::manifests(
+            &content,
+            &overrides,
+            &spec.target_cluster,
+            &labels_for(&self.binding, &labels),
+            self.filter.confinement(),
+        ) {
+            Ok(manifests) => Ok((content.index, manifests)),
+            Err(Refusal::Override(why) | Refusal::Content(why)) => Err(Problem::Failed(why)),
+        }
+    }
+
+    async fn override_version(&self, key: &ObjectKey) -> kube::Result<Version> {
+        let client = self.client.clone();
+        Ok(match key.namespace.as_str() {
+            "" => Version::Cluster(Arc::new(Api::all(client).get(&key.name).await?)),
+            namespace => Version::Namespaced(Arc::new(
+                Api::namespaced(client, namespace).get(&key.name).await?,
+            )),
+        })
+    }
+
+    /// Asks the cluster, if the viewer can read the hub's credentials for it. Otherwise, uses the binding's status.
+    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<Answer, Problem> {
+        let name = &self.binding.spec.target_cluster;
+        // A status about an earlier version says nothing about this manifest.
+        let status = self
+            .binding
+            .status
+            .clone()
+            .filter(|_| lag(&self.binding) == 0);
+        let last_report = || reported(name.clone(), status.clone().unwrap_or_default(), "");
+        let from_status = |why: String| Compared {
+            error: Some(why),
+            ..last_report()
+        };
+        let cluster = match &self.cluster {
+            Ok(cluster) => cluster,
+            Err(problem) => return Ok(Answer::Complete(from_status(problem.to_string()))),
+        };
+        if let Some(condition) = unhealthy(cluster) {
+            let why = format!(
+                "the cluster is not healthy, so this is its last report. {}",
+                condition.message
+            );
+            return Ok(Answer::Complete(from_status(why)));
+        }
+        let members = Members::new(&self.client, vec![Arc::clone(cluster)]);
+        let members = members.map_err(|error| Problem::Failed(error.to_string()))?;
+        let member = match members.connect(name, Use::Read).await {
+            Ok(member) => member,
+            Err(why) => return Ok(Answer::Complete(from_status(why))),
+        };
+        let comparison = Comparison {
+            placement: &self.placement,
+            question: Question::Differences,
+            objects: Objects::Listed,
+            members,
+            member: Some(member),
+        };
+        let target = Target {
+            manifests: Ok(Arc::new([manifest])),
+            status: None,
+        };
+        let compared = comparison.one(name.clone(), target).await;
+        Ok(match compared.error {
+            Some(why) => Answer::Failed(from_status(why)),
+            // The cluster may have refused to show this object.
+            None => Answer::Complete(Compared {
+                reported: last_report().reported,
+                ..compared
+            }),
+        })
+    }
+}
+
+/// The result of a comparison.
+pub enum Answer {
+    /// Another attempt would give the same.
+    Complete(Compared),
+    /// The request to the cluster has failed, so this comes from the status.
+    Failed(Compared),
+}
+
+/// Plans a pasted manifest. `namespace` is that of a ResourcePlacement that names none.
+pub async fn plan(
+    client: Client,
+    text: String,
+    namespace: String,
+    filter: ApiFilter,
+) -> Result<plan::View, Problem> {
+    /// The YAML parser's time is the length of the text times its depth, and each level needs a bracket.
+    const MOST_BRACKETS: usize = 1000;
+    /// The size of a manifest in memory, after its aliases are expanded.
+    const LARGEST: usize = 4 * 1024 * 1024;
+    // Every plan needs this permission, and users without it should not make the process parse anything.
+    let clusters = Api::<MemberCluster>::all(client.clone());
+    let allowed = clusters
+        .list_metadata(&ListParams::default().limit(1))
+        .await;
+    allowed
+        .map_err(|error| Problem::of("memberclusters".to_owned(), &ApiError::from_kube(error)))?;
+    let unusable = |why: String| Problem::Failed(format!("The manifest can't be used: {why}"));
+    if text.matches(['[', '{']).count() > MOST_BRACKETS {
+        return Err(unusable(format!(
+            "it has more than {MOST_BRACKETS} brackets; paste only the placement"
+        )));
+    }
+    let parse = move || files::values_within(&text, LARGEST).and_then(proposal::placements);
+    let parsed = clock::spawn_blocking("dashboard manifest", parse)
+        .await
+        .map_err(|_| Problem::bug())?;
+    let manifests = parsed.map_err(unusable)?;
+    let input = input::Input::change(&client, manifests, (None, None), &namespace).await;
+    let input = input.map_err(|why| unusable(why.to_string()))?;
+    let view = plan::View::read(&client, input, &[], filter).await;
+    let mut view = view.map_err(|error| Problem::Failed(error.to_string()))?;
+    view.leave_out_manifests();
+    Ok(view)
+}
+
+/// The manifest of an existing placement, to edit.
+pub async fn manifest(client: &Client, key: &ObjectKey) -> Result<String, Problem> {
+    let placement = existing(client, key)
+        .await
+        .map_err(|error| Problem::Failed(error.to_string()))?;
+    let placement = placement.ok_or_else(|| Problem::no_placement(key))?;
+    let mut metadata = json!({ "name": key.name });
+    if !key.namespace.is_empty() {
+        metadata["namespace"] = json!(key.namespace);
+    }
+    let manifest = json!({
+        "apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
+        "kind": placement.kind_text(),
+        "metadata": metadata,
+        "spec": placement.spec,
+    });
+    yaml_serde::to_string(&manifest).map_err(|error| Problem::Failed(error.to_string()))
+}

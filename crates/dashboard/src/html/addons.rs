@@ -1,0 +1,95 @@
+//! Add-ons.
+
+use kube::ResourceExt;
+use maud::{Markup, html};
+use windlass_api::ObjectKey;
+
+use super::Content;
+use super::parts::{brief, filter, long, more_link, or_dash, placement_link, table, time};
+use crate::model::addons::{Addons, Chart, Installed, Repository};
+use crate::route::Route;
+
+pub fn page(route: &Route, all: &Addons<'_>) -> Content {
+    let lengths = [
+        all.installed.as_ref().map(Vec::len),
+        all.repositories.as_ref().map(Vec::len),
+        all.charts.as_ref().map(Vec::len),
+    ];
+    let body = html! {
+        h1 { "Add-ons" }
+        (filter(route, &html! {}))
+        (list(route, "Addons", &["Addon", "State", "Chart", "Version", "Placement", "Details"], all.installed.as_deref(), installed))
+        (list(route, "Repositories", &["Repository", "State", "URL", "Charts", "Last sync", "Details"], all.repositories.as_deref(), repository))
+        (list(route, "Charts", &["Chart", "State", "Repository", "Latest", "Versions", "Description"], all.charts.as_deref(), chart))
+        @if lengths.into_iter().flatten().any(|length| length > route.rows) { (more_link(route, "Some rows are not shown.")) }
+    };
+    Content::new("Add-ons", body)
+}
+
+fn list<T>(
+    route: &Route,
+    title: &str,
+    headings: &[&str],
+    rows: Option<&[T]>,
+    row: fn(&T) -> Markup,
+) -> Markup {
+    html! {
+        @if let Some(rows) = rows {
+            section id=(title) {
+                h2 { (title) " " span.tag { (rows.len()) } }
+                @if !rows.is_empty() { (table(title, headings, &html! { @for one in rows.iter().take(route.rows) { (row(one)) } })) }
+            }
+        }
+    }
+}
+
+fn installed(one: &Installed<'_>) -> Markup {
+    let (spec, status) = (&one.addon.spec, one.addon.status.as_ref());
+    html! {
+        tr id={ "a-" (one.addon.name_any()) } {
+            th scope="row" { (one.addon.name_any()) }
+            td { (one.state) }
+            td { (spec.chart.repository) "/" (spec.chart.name) }
+            td {
+                (or_dash(status.and_then(|status| status.version.as_ref())))
+                @if let Some(newer) = status.and_then(|status| status.available_version.as_ref()) { small { (newer) " is available" } }
+            }
+            td { (or_dash(status.and_then(|status| status.placement.as_ref()).map(|name| placement_link(&ObjectKey::cluster(name))))) }
+            td {
+                (long(one.message))
+                @if let Some(since) = &one.since {
+                    small { "Started " (time(Some(since.0))) @if let Some(at) = &one.deadline { ", timeout " (time(Some(at.0))) } }
+                }
+            }
+        }
+    }
+}
+
+fn repository(one: &Repository<'_>) -> Markup {
+    let status = one.repository.status.as_ref();
+    html! {
+        tr id={ "r-" (one.repository.name_any()) } {
+            th scope="row" { (one.repository.name_any()) }
+            td { (one.state) }
+            // A query can contain a signature that grants access.
+            td { (brief(one.repository.spec.url.split('?').next().unwrap_or_default())) }
+            td { (or_dash(status.and_then(|status| status.chart_count))) }
+            td { (time(status.and_then(|status| Some(status.last_successful_sync_time.as_ref()?.0)))) }
+            td { (long(one.message)) }
+        }
+    }
+}
+
+fn chart(one: &Chart<'_>) -> Markup {
+    let spec = &one.chart.spec;
+    html! {
+        tr id={ "c-" (one.chart.name_any()) } {
+            th scope="row" { (brief(&spec.chart)) }
+            td { (one.state) }
+            td { (spec.repository) }
+            td { (or_dash(spec.latest.as_ref())) }
+            td { (one.versions) }
+            td { (brief(spec.description.as_deref().unwrap_or_default())) }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! Signing in, and confirming an action.
+
+use http::StatusCode;
+use maud::html;
+use windlass_api::ObjectKey;
+
+use super::Content;
+use crate::model::run::Question;
+use crate::route::Route;
+
+pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> Content {
+    let body = html! {
+        form.card.narrow method="post" action="/sign-in" {
+            h1 { "Sign in" }
+            @if let Some(error) = error { p.notice.warning role="alert" { (error) } }
+            p { "Paste a bearer token for the hub's API server. The dashboard shows and does only what that token permits." }
+            p { "For a ServiceAccount, run " code { "kubectl create token NAME -n NAMESPACE" } "." }
+            input type="hidden" name="form-token" value=(form_token);
+            input type="hidden" name="next" value=(next);
+            label { "Token" input type="password" name="token" required autocomplete="off"; }
+            p { button.primary { "Sign in" } }
+        }
+    };
+    Content {
+        status: StatusCode::UNAUTHORIZED,
+        ..Content::new("Sign in", body)
+    }
+}
+
+pub fn confirm(route: &Route, run: &ObjectKey, question: &Question, form_token: &str) -> Content {
+    let body = html! {
+        form.card.narrow method="post" action=(route) {
+            h1 { (question.title) }
+            @for effect in &question.effects { p { (effect) } }
+            input type="hidden" name="form-token" value=(form_token);
+            input type="hidden" name="question" value=(question.digest());
+            p.actions { button.primary #confirm { (question.button) } a.button href=(Route::run(run)) { "Cancel" } }
+        }
+    };
+    Content::new(&question.title, body)
+}

@@ -1,0 +1,125 @@
+//! What surrounds every page.
+
+use std::sync::LazyLock;
+
+use jiff::Timestamp;
+use maud::{DOCTYPE, Markup, html};
+
+use super::Content;
+use crate::delta::hash;
+use crate::route::{Page, Route};
+
+/// A file that is part of the binary.
+pub struct Asset {
+    /// It contains a hash of the text, so browsers can keep the file forever.
+    pub path: String,
+    pub media_type: &'static str,
+    pub text: &'static str,
+}
+
+pub static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
+    [
+        (
+            "style.css",
+            "text/css; charset=utf-8",
+            include_str!("../assets/style.css"),
+        ),
+        (
+            "live.js",
+            "text/javascript; charset=utf-8",
+            include_str!("../assets/live.js"),
+        ),
+        (
+            "icon.svg",
+            "image/svg+xml",
+            include_str!("../assets/icon.svg"),
+        ),
+    ]
+    .map(|(name, media_type, text)| Asset {
+        path: format!("/assets/{:x}/{name}", hash(text)),
+        media_type,
+        text,
+    })
+});
+
+pub struct Frame<'a> {
+    pub route: Option<&'a Route>,
+    pub user: Option<User<'a>>,
+    /// The version of a live page.
+    pub version: Option<u64>,
+    /// Relative times count from the server's clock, because the browser's may be wrong.
+    pub now: Timestamp,
+}
+
+pub struct User<'a> {
+    pub name: Option<&'a str>,
+    /// The form token, if the user can sign out.
+    pub sign_out: Option<&'a str>,
+}
+
+impl Frame<'_> {
+    pub fn around(&self, content: &Content) -> Markup {
+        let [style, script, icon] = &*ASSETS;
+        html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    title { (content.full_title()) }
+                    link rel="stylesheet" href=(style.path);
+                    link rel="icon" href=(icon.path);
+                    script type="module" src=(script.path) {}
+                }
+                body data-now=(self.now.as_millisecond()) {
+                    (self.header())
+                    main #content tabindex="-1" data-version=[self.version] { (content.body) }
+                }
+            }
+        }
+    }
+
+    fn header(&self) -> Markup {
+        let namespace = self.route.map_or("", |route| &route.namespace);
+        let current = self.route.map(|route| section(&route.page));
+        let sections = [
+            (Page::Fleet, "Fleet", ""),
+            (Page::Placements, "Placements", namespace),
+            (Page::Runs, "Update runs", namespace),
+            (Page::Addons, "Add-ons", ""),
+            (Page::Preview(None), "Preview", namespace),
+        ];
+        html! {
+            header {
+                a.skip href="#content" { "Skip to content" }
+                b { "Windlass" }
+                nav aria-label="Main" {
+                    @for (page, name, namespace) in sections {
+                        a aria-current=[(current.as_ref() == Some(&page)).then_some("page")] href=(Route::to(page).within(namespace)) { (name) }
+                    }
+                }
+                span #connection role="status" {}
+                @if let Some(user) = &self.user {
+                    button #exact type="button" aria-pressed="false" hidden { "Exact times" }
+                    @if let Some(name) = user.name { span.muted #user { (name) } }
+                    @if let Some(token) = user.sign_out {
+                        form method="post" action="/sign-out" {
+                            input type="hidden" name="form-token" value=(token);
+                            button { "Sign out" }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+const fn section(page: &Page) -> Page {
+    match page {
+        Page::Fleet | Page::Cluster(_) => Page::Fleet,
+        Page::Placements | Page::Placement(..) => Page::Placements,
+        Page::Runs | Page::Run(_) | Page::Confirm(..) => Page::Runs,
+        Page::Addons => Page::Addons,
+        Page::Preview(_) => Page::Preview(None),
+    }
+}

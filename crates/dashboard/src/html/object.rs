@@ -1,0 +1,110 @@
+//! Objects: those on a cluster, one of them, and the changes between two versions.
+
+use maud::{Markup, html};
+use windlass_api::{ObjectKey, text};
+
+use super::Content;
+use super::parts::{
+    cluster_link, code, diff, filter, long, more, or_dash, placement_link, same_namespace, table,
+    version,
+};
+use crate::model::object::{Actual, LEFT_OVER, Object, Place, Report};
+use crate::model::versions::Change;
+use crate::route::{Route, Tab};
+
+pub fn list(route: &Route, place: &Place, objects: &[Report]) -> Content {
+    let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
+    let rows = html! {
+        @for object in objects.iter().take(route.rows) {
+            tr {
+                th scope="row" {
+                    @if object.state == LEFT_OVER { (object.id) } @else {
+                        a href=(Route::placement(key, Tab::Object(cluster.to_owned(), object.id.any_version()))) { (object.id) }
+                    }
+                }
+                td { (object.state) }
+                td { (long(&object.message)) }
+            }
+        }
+    };
+    let title = format!("{key} on {cluster}");
+    let body = html! {
+        h1 { (title) }
+        p.muted { "The last report of cluster " (cluster_link(cluster)) " about " (version(Some(index))) " of " (placement_link(key)) }
+        @if let Some(note) = &place.note { p.notice { (long(note)) } }
+        (filter(route, &same_namespace(route)))
+        (table("Objects", &["Object", "State", "The cluster reports"], &rows))
+        (more(route, objects.len(), "No objects found."))
+    };
+    Content::new(title, body)
+}
+
+pub fn one(place: &Place, object: &Object) -> Content {
+    let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
+    let body = html! {
+        h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
+        p.muted {
+            (version(Some(index))) " of " (placement_link(key)) " on cluster " (cluster_link(cluster)) " · "
+            a href=(Route::placement(key, Tab::Objects(cluster.to_owned()))) { "All objects" }
+        }
+        @if let Some(report) = object.report.as_ref().filter(|report| !report.message.is_empty()) {
+            p.notice.warning { (long(&report.message)) }
+        }
+        @for warning in &object.warnings { p.notice { "The comparison is incomplete: " (long(warning)) } }
+        section #difference { h2 { "Difference" } (difference(&object.actual)) }
+        div.columns {
+            section #desired { h2 { "Desired" } (code(&object.desired)) }
+            section #actual {
+                h2 { "Actual" }
+                @match &object.actual {
+                    Actual::Read { yaml, .. } => (code(yaml)),
+                    Actual::Missing => p { "The cluster does not have this object." },
+                    Actual::Reported(_) => p { "The dashboard could not read the object from the cluster." },
+                }
+            }
+        }
+    };
+    Content::new(format!("{} on {cluster}", object.id), body)
+}
+
+fn difference(actual: &Actual) -> Markup {
+    html! {
+        @match actual {
+            Actual::Read { diff, .. } if diff.is_empty() => p { "The object on the cluster matches the desired one." },
+            Actual::Read { diff: text, .. } => { p.muted { "Lines with - are on the cluster. Lines with + are desired." } (diff(text)) },
+            Actual::Missing => p { "The whole object is missing." },
+            Actual::Reported(fields) if fields.is_empty() => p { "The cluster's status lists no difference." },
+            Actual::Reported(fields) => (table("Reported differences", &["Field", "Desired", "Actual"], &html! {
+                @for field in fields {
+                    tr {
+                        th scope="row" { code { (long(&field.path)) } }
+                        td { (or_dash(field.value_in_hub.as_deref().map(long))) }
+                        td { (or_dash(field.value_in_member.as_deref().map(long))) }
+                    }
+                }
+            })),
+        }
+    }
+}
+
+pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> Content {
+    let title = format!("{key}: from v{from} to v{to}");
+    let body = html! {
+        h1 { (title) }
+        p.muted {
+            (text::count(changes.len(), "object")) " " (text::agree(changes.len(), "differs", "differ"))
+            ", before overrides · "
+            a href=(Route::placement(key, Tab::Versions)) { "All versions" }
+        }
+        @for change in changes {
+            section {
+                h2 { (change.id) " " span.tag { (change.what) } }
+                @match &change.diff {
+                    Some(text) => (diff(text)),
+                    None => p.muted { "The page has no room for this diff." },
+                }
+            }
+        }
+    };
+    Content::new(title, body)
+}

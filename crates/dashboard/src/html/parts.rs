@@ -1,0 +1,199 @@
+//! Parts that several pages have.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use maud::{Markup, Render, html};
+use windlass_api::{ObjectKey, text};
+use windlass_views::tone::Tone;
+
+use crate::model::Badge;
+use crate::model::placement::State;
+use crate::route::{Page, Route, Tab};
+
+/// The number of colours for versions in the stylesheet.
+const COLOURS: u64 = 5;
+/// Bytes of a message in a list.
+const BRIEF: usize = 400;
+/// Bytes of any other message.
+const LONG: usize = 2000;
+
+impl Render for Route {
+    fn render_to(&self, buffer: &mut String) {
+        self.to_string().render_to(buffer);
+    }
+}
+
+const fn class(tone: Tone) -> &'static str {
+    match tone {
+        Tone::Bad => "bad",
+        Tone::Unknown => "unknown",
+        Tone::Busy => "busy",
+        Tone::Waiting => "waiting",
+        Tone::Good => "good",
+    }
+}
+
+impl Render for Badge {
+    fn render(&self) -> Markup {
+        toned(self.0, self.1)
+    }
+}
+
+/// Text after the shape of a tone.
+pub fn toned(tone: Tone, text: impl Render) -> Markup {
+    html! { span class={ "s " (class(tone)) } { (text) } }
+}
+
+pub fn brief(message: &str) -> String {
+    text::shortened(message, BRIEF)
+}
+
+pub fn long(message: &str) -> String {
+    text::shortened(message, LONG)
+}
+
+/// The script shows this as a relative time, so that a page does not change just because time passes.
+pub fn time(at: Option<Timestamp>) -> Markup {
+    html! {
+        @if let Some(at) = at.map(|at| format!("{at:.0}")) { time datetime=(at) { (at) } }
+    }
+}
+
+pub fn or_dash(value: Option<impl Render>) -> Markup {
+    html! { @match value { Some(value) => (value), None => "–" } }
+}
+
+pub fn version(index: Option<u64>) -> Markup {
+    or_dash(index.map(|index| html! { span class={ "v v" (index % COLOURS) } { "v" (index) } }))
+}
+
+pub fn placement_link(key: &ObjectKey) -> Markup {
+    html! { a href=(Route::placement(key, Tab::Clusters)) { (key) } }
+}
+
+pub fn cluster_link(name: &str) -> Markup {
+    html! { a href=(Route::to(Page::Cluster(name.to_owned()))) { (name) } }
+}
+
+/// A table that scrolls sideways on a narrow screen, also by keyboard.
+pub fn table(label: &str, headings: &[&str], rows: &Markup) -> Markup {
+    table_with(
+        label,
+        &html! { @for heading in headings { th scope="col" { (heading) } } },
+        rows,
+    )
+}
+
+pub fn table_with(label: &str, headings: &Markup, rows: &Markup) -> Markup {
+    html! {
+        div.table id={ "table-" (label.replace(' ', "-")) } role="region" aria-label=(label) tabindex="0" {
+            table { thead { tr { (headings) } } tbody { (rows) } }
+        }
+    }
+}
+
+/// What follows a table with this many rows in total. The script follows the link when it comes into view.
+pub fn more(route: &Route, total: usize, empty: &str) -> Markup {
+    html! {
+        @if total == 0 { p.empty { (empty) } }
+        @if total > route.rows { (more_link(route, &format!("{} of {total} shown.", route.rows))) }
+    }
+}
+
+pub fn more_link(route: &Route, text: &str) -> Markup {
+    html! {
+        p.empty #rest { (text) @if let Some(next) = route.with_more_rows() { " " a #more href=(next) { "Show more" } } }
+    }
+}
+
+/// A form that filters a list. It has a search by name, and these further fields.
+pub fn filter(route: &Route, fields: &Markup) -> Markup {
+    html! {
+        form.filter #filter role="search" action=(route.page.path()) {
+            label { "Name" input type="search" name="search" value=(route.search); }
+            (fields)
+            button { "Filter" }
+        }
+    }
+}
+
+pub fn namespace_field(route: &Route) -> Markup {
+    html! {
+        label { "Namespace" input name="namespace" value=(route.namespace) placeholder="all" maxlength="63" pattern=r"[a-z0-9]([a-z0-9\-]*[a-z0-9])?"; }
+    }
+}
+
+/// Keeps the namespace of the page when a form is sent.
+pub fn same_namespace(route: &Route) -> Markup {
+    html! { @if !route.namespace.is_empty() { input type="hidden" name="namespace" value=(route.namespace); } }
+}
+
+/// A bar of parts, each with its class and size. The legend next to it says the same in words.
+fn bar(parts: &[(String, usize)]) -> Markup {
+    let starts = parts
+        .iter()
+        .scan(0, |at, (_, size)| Some(std::mem::replace(at, *at + size)));
+    let total: usize = parts.iter().map(|(_, size)| size).sum();
+    html! {
+        svg.bar viewBox={ "0 0 " (total.max(1)) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+            @for ((class, size), start) in parts.iter().zip(starts) {
+                rect class=(class) x=(start) width=(size) height="1" {}
+            }
+        }
+    }
+}
+
+pub fn state_bar(states: &BTreeMap<State, usize>) -> Markup {
+    let parts = states
+        .iter()
+        .rev()
+        .map(|(state, count)| (class(state.badge().0).to_owned(), *count));
+    html! {
+        (bar(&parts.collect::<Vec<_>>()))
+        div.legend {
+            @for (state, count) in states.iter().rev() {
+                (toned(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
+            }
+            @if states.is_empty() { "no clusters" }
+        }
+    }
+}
+
+pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>) -> Markup {
+    let class = |index: Option<u64>| {
+        index.map_or_else(
+            || "none".to_owned(),
+            |index| format!("v{}", index % COLOURS),
+        )
+    };
+    let parts = versions
+        .iter()
+        .rev()
+        .map(|(index, count)| (class(*index), *count));
+    html! {
+        (bar(&parts.collect::<Vec<_>>()))
+        div.legend {
+            @for (index, count) in versions.iter().rev() {
+                span { @if index.is_some() { (version(*index)) } @else { "none" } " on " (count) } " "
+            }
+        }
+    }
+}
+
+/// Text with its line breaks. It scrolls sideways, also by keyboard.
+pub fn code(text: impl Render) -> Markup {
+    html! { pre tabindex="0" { (text) } }
+}
+
+pub fn diff(text: &str) -> Markup {
+    code(html! {
+        @for line in text.split_inclusive('\n') {
+            @match line.as_bytes().first() {
+                Some(b'+') => ins { (line) },
+                Some(b'-') => del { (line) },
+                _ => (line),
+            }
+        }
+    })
+}

@@ -1,0 +1,249 @@
+//! One placement, and its tabs.
+
+use maud::{Markup, html};
+use windlass_aggregator::{is_change_pending, unlisted_objects};
+use windlass_api::conditions::Stage;
+use windlass_api::placement::ResourceIdentifier;
+use windlass_api::{ObjectKey, text};
+use windlass_plan::identifier::id_of;
+use windlass_views::run::view::View;
+use windlass_views::timeouts::Ends;
+use windlass_views::tone::Tone;
+
+use super::Content;
+use super::parts::{
+    brief, cluster_link, filter, long, more, or_dash, same_namespace, state_bar, table, time,
+    version, version_bar,
+};
+use crate::model::placement::{OnCluster, Overview, State, mark};
+use crate::model::scheduling::Scheduling;
+use crate::model::versions::Version;
+use crate::model::{Badge, events, object, run};
+use crate::route::{Page, Route, Tab};
+
+/// Failed objects that are listed; each cluster's own page has all of its objects.
+const FAILURES: usize = 10;
+/// Bytes of their messages; each object's own page has more.
+const FAILURE_LENGTH: usize = 600;
+/// Update runs that are listed.
+const RUNS: usize = 3;
+
+pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup) -> Content {
+    let key = &overview.key;
+    let tabs = [
+        (Tab::Clusters, "Clusters"),
+        (Tab::Scheduling, "Scheduling"),
+        (Tab::Versions, "Versions"),
+        (Tab::Events, "Events"),
+    ];
+    let body = html! {
+        h1 { (key) " " span role="status" { (overview.state) } }
+        p.muted {
+            (overview.kind) " · " (overview.policy) " · " (overview.strategy) " · "
+            a href=(Route::to(Page::Preview(Some(key.name.clone()))).within(&key.namespace)) { "Preview a change" }
+        }
+        section.card #summary {
+            div.columns {
+                div { h2 { (text::count(overview.total(), "cluster")) " by state" } (state_bar(&overview.states)) }
+                div { h2 { "By version" } (version_bar(&overview.versions)) }
+            }
+            @if let Some(why) = &overview.waits_for {
+                p #waits { (long(why)) " " span.muted { (time(overview.summary.as_ref().map(|of| of.since.0))) } }
+            }
+            @if let Some(on) = overview.blocker() {
+                div #blocker { (on.state.badge()) " " a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (details(on)) }
+            }
+            @for note in &overview.notes { p { (long(note)) } }
+            @for view in runs.iter().take(RUNS) {
+                p { "Update run " a href=(Route::run(&run::key(view))) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
+            }
+        }
+        nav.tabs #tabs aria-label="Placement" {
+            @for (tab, name) in tabs {
+                a aria-current=[(*current == tab).then_some("page")] href=(Route::placement(key, tab)) { (name) }
+            }
+        }
+        (tab)
+    };
+    Content::new(key.to_string(), body)
+}
+
+pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
+    let stages = overview.stages();
+    let conditions = stages.iter().map(|stage| stage.as_str());
+    let headings: Vec<&str> = ["Cluster", "State", "Version"]
+        .into_iter()
+        .chain(conditions)
+        .chain(["Details"])
+        .collect();
+    let matching: Vec<_> = overview
+        .clusters
+        .iter()
+        .filter(|on| on.name.contains(&route.search))
+        .collect();
+    let rows =
+        html! { @for on in matching.iter().take(route.rows) { (row(&overview.key, on, &stages)) } };
+    html! {
+        (failures(&overview.key, &matching))
+        (filter(route, &same_namespace(route)))
+        (table("Clusters", &headings, &rows))
+        (more(route, matching.len(), "No clusters found."))
+    }
+}
+
+fn row(key: &ObjectKey, on: &OnCluster<'_>, stages: &[Stage]) -> Markup {
+    html! {
+        tr id={ "c-" (on.name) } {
+            th scope="row" { a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
+            td { (on.state.badge()) }
+            td { (version(on.version)) }
+            @for stage in stages { td { (or_dash(mark(on.view.entry, *stage))) } }
+            td { (details(on)) }
+        }
+    }
+}
+
+/// What a cluster waits for, since when, and until when.
+fn details(on: &OnCluster<'_>) -> Markup {
+    let entry = on.view.entry;
+    let summary = on.view.summary.as_ref();
+    let open = summary
+        .filter(|summary| summary.status != "True")
+        .map(|summary| summary.message);
+    let clock = on.view.clock.as_ref();
+    let since = clock
+        .and_then(|clock| clock.processing_since.as_ref())
+        .or(summary.map(|summary| summary.since));
+    let counts = [
+        (entry.drifted_placements.as_ref().map(Vec::len), "drifted"),
+        (entry.diffed_placements.as_ref().map(Vec::len), "different"),
+        (
+            entry.leftover_placements.as_ref().map(Vec::len),
+            "not deleted yet",
+        ),
+    ];
+    html! {
+        @if let Some(message) = on.silence.or(open) { div { (brief(message)) } }
+        @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
+        @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
+        @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
+        small {
+            @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }
+            (time(since.map(|since| since.0)))
+            @match clock.and_then(|clock| clock.ends) {
+                Some(Ends::At(at)) => { ", timeout " (time(Some(at))) },
+                Some(Ends::Never) => ", no timeout",
+                Some(Ends::NotWhileSilent) => ", timeout paused",
+                None => {},
+            }
+        }
+    }
+}
+
+fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
+    let of = |on: &&OnCluster<'_>| on.view.entry.failed_placements.as_ref().map_or(0, Vec::len);
+    let total: usize = clusters.iter().map(of).sum();
+    let all = clusters.iter().flat_map(|on| {
+        on.view
+            .entry
+            .failed_placements
+            .iter()
+            .flatten()
+            .map(|failed| (on.name, failed))
+    });
+    let link = |cluster: &str, id: &ResourceIdentifier| {
+        let id = id_of(id);
+        html! { a href=(Route::placement(key, Tab::Object(cluster.to_owned(), id.any_version()))) { (id) } }
+    };
+    html! {
+        @if total > 0 {
+            section #failures {
+                h2 { "Objects that are not ready" }
+                (table("Objects that are not ready", &["Object", "Cluster", "State", "The cluster reports"], &html! {
+                    @for (cluster, failed) in all.take(FAILURES) {
+                        tr {
+                            th scope="row" { (link(cluster, &failed.identifier)) }
+                            td { (cluster_link(cluster)) }
+                            td { (object::failure(failed)) }
+                            td { (text::shortened(&failed.condition.message, FAILURE_LENGTH)) }
+                        }
+                    }
+                }))
+                @if total > FAILURES { p.empty { (FAILURES) " of " (total) " shown. Open a cluster to see all of its objects." } }
+            }
+        }
+    }
+}
+
+pub fn scheduling(route: &Route, scheduling: &Scheduling) -> Markup {
+    let rows = html! {
+        @for decision in scheduling.decisions.iter().take(route.rows) {
+            tr id={ "c-" (decision.cluster_name) } {
+                th scope="row" { (cluster_link(&decision.cluster_name)) }
+                td { @if decision.selected { (Badge(Tone::Good, "Chosen")) } @else { (Badge(Tone::Waiting, "Not chosen")) } }
+                td { (or_dash(decision.cluster_score.and_then(|score| score.affinity_score))) }
+                td { (or_dash(decision.cluster_score.and_then(|score| score.topology_spread_score))) }
+                td { (long(&decision.reason)) }
+            }
+        }
+    };
+    html! {
+        p { (long(scheduling.message.as_deref().unwrap_or("The hub has not scheduled this placement yet."))) }
+        (filter(route, &same_namespace(route)))
+        (table("Decisions", &["Cluster", "Decision", "Affinity score", "Spread score", "Reason"], &rows))
+        (more(route, scheduling.decisions.len(), "No clusters found."))
+    }
+}
+
+pub fn versions(route: &Route, key: &ObjectKey, history: &[Version]) -> Markup {
+    let choice = |name: &str, chosen: usize| {
+        html! {
+            select name=(name) {
+                @for (at, of) in history.iter().enumerate() { option id={ (name) (of.index) } value=(of.index) selected[at == chosen] { "v" (of.index) } }
+            }
+        }
+    };
+    let rows = html! {
+        @for of in history.iter().take(route.rows) {
+            tr id={ "v-" (of.index) } {
+                th scope="row" { (version(Some(of.index))) }
+                td { (time(of.created)) }
+                td { (of.clusters) }
+                td {
+                    (or_dash(of.previous.map(|from| html! {
+                        a href=(Route::placement(key, Tab::Diff { from, to: of.index })) { "Compare with v" (from) }
+                    })))
+                }
+            }
+        }
+    };
+    html! {
+        @if history.len() > 1 {
+            form.filter #compare action=(Page::Placement(key.name.clone(), Tab::Diff { from: 0, to: 0 }).path()) {
+                (same_namespace(route))
+                label { "From" (choice("from", 1)) }
+                label { "To" (choice("to", 0)) }
+                button { "Compare" }
+            }
+        }
+        (table("Versions", &["Version", "Created", "Clusters", "Changes"], &rows))
+        (more(route, history.len(), "The placement has no version yet."))
+    }
+}
+
+pub fn events(route: &Route, lines: &[events::Line]) -> Markup {
+    let rows = html! {
+        @for line in lines.iter().take(route.rows) {
+            tr id={ "e-" (line.name) } {
+                td { (time(line.last_seen)) }
+                td { (line.severity) }
+                td { (brief(&line.reason)) @if line.count > 1 { " (" (line.count) " times)" } }
+                td { (long(&line.message)) }
+            }
+        }
+    };
+    html! {
+        (table("Events", &["Last seen", "Type", "Reason", "Message"], &rows))
+        (more(route, lines.len(), "No events. By default, the API server keeps them for an hour."))
+    }
+}

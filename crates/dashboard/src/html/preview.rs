@@ -1,0 +1,149 @@
+//! The preview of a manifest.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use windlass_api::Condition;
+use windlass_api::text::{count, list};
+use windlass_client::plan::{View, deletions, ending, text};
+use windlass_hub::preview::deletions::{Action, Deletion};
+use windlass_hub::preview::{Cluster, Decided, Fate};
+use windlass_plan::identifier::id_of;
+use windlass_views::tone::Tone;
+
+use super::parts::{cluster_link, code, long, or_dash, table, version};
+use super::{Content, problem};
+use crate::model::Badge;
+use crate::model::notice::Problem;
+use crate::route::Route;
+
+pub fn page(
+    route: &Route,
+    manifest: &str,
+    form_token: &str,
+    result: Option<&Result<View, Problem>>,
+) -> Content {
+    let body = html! {
+        h1 { "Preview" }
+        form method="post" action={ (route) "#plan" } {
+            input type="hidden" name="form-token" value=(form_token);
+            label {
+                "Manifest of a ClusterResourcePlacement or ResourcePlacement"
+                // Browsers drop the first line break of a text area.
+                textarea name="manifest" rows="16" spellcheck="false" required { "\n" (manifest) }
+            }
+            p.actions {
+                button.primary #preview { "Preview" }
+                span.muted { "This changes nothing. It uses the resources that are on the hub, and ignores objects in the manifest that are not placements." }
+            }
+        }
+        @match result {
+            None => {},
+            Some(Err(problem)) => p.notice.warning #plan role="alert" { (long(&problem.to_string())) },
+            Some(Ok(view)) => section #plan { (plan(view)) },
+        }
+    };
+    Content {
+        status: result
+            .and_then(|result| result.as_ref().err())
+            .map_or(StatusCode::OK, problem::status),
+        ..Content::new("Preview", body)
+    }
+}
+
+fn plan(view: &View) -> Markup {
+    let preview = &view.preview;
+    let switches = view.switch_text();
+    html! {
+        h2 { (preview.kind) " " (preview.name) " " span.tag { @if preview.exists { "exists" } @else { "would be new" } } }
+        @for warning in &view.warnings { p.notice { (long(warning)) } }
+        @if let Some(scheduled) = &preview.scheduled { p { (condition(scheduled)) } }
+        @if !view.deletions.is_empty() { (deleted(&view.deletions)) }
+        @if let Some(deleting) = &preview.deleting { (code(ending::of(deleting))) }
+        @if let Some(found) = &preview.decided { (decided(found)) }
+        @if !switches.is_empty() { (code(switches.trim())) }
+    }
+}
+
+fn deleted(all: &[Deletion]) -> Markup {
+    let loses_data = all.iter().any(|one| one.effect.loses_data());
+    html! {
+        h3 { "Deletions" }
+        p.notice.warning[loses_data] { (deletions::summary(all)) }
+        (table("Deletions", &["Object", "Action", "Data", "Clusters", "Reason"], &html! {
+            @for one in all { (deletion(one)) }
+        }))
+    }
+}
+
+fn deletion(deletion: &Deletion) -> Markup {
+    let effect = &deletion.effect;
+    let tone = match effect.action {
+        Action::Delete | Action::Recreate => Tone::Bad,
+        Action::Hold => Tone::Waiting,
+        _ => Tone::Good,
+    };
+    html! {
+        tr {
+            th scope="row" { (long(&id_of(&deletion.id).to_string())) }
+            td { (Badge(tone, effect.action.as_str())) }
+            td { (or_dash(effect.holds_data.then_some(deletions::DATA))) }
+            td { (text::names(&deletion.clusters)) }
+            td { (long(&effect.message)) }
+        }
+    }
+}
+
+fn condition(of: &Condition) -> Markup {
+    let badge = match of.status.as_str() {
+        "True" => Badge(Tone::Good, "True"),
+        "False" => Badge(Tone::Bad, "False"),
+        _ => Badge(Tone::Unknown, "Unknown"),
+    };
+    html! { (badge) " " (of.type_) small { (long(&of.message)) } }
+}
+
+fn decided(decided: &Decided) -> Markup {
+    let rollout = &decided.rollout;
+    html! {
+        p {
+            (count(decided.resources.len(), "resource")) " in " (version(Some(decided.snapshot.index)))
+            @if decided.snapshot.new { ", a new version" } @else { ", unchanged" }
+        }
+        h3 { "Changes" }
+        @for idle in &decided.idle_overrides { p.notice { (long(idle)) } }
+        @for pending in &decided.pending { p.notice { "The hub has not processed " (pending) " yet. This preview includes it." } }
+        @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
+        @for line in text::end(rollout).lines() { p { (line) } }
+        @for run in &decided.update_runs {
+            p { "Update run " (run.name) ": " (long(&run.message)) @if !run.clusters.is_empty() { "; next: " (long(&list(&run.clusters))) } }
+        }
+        @if !decided.variants.is_empty() {
+            h3 { "Objects" }
+            (code(html! { @for variant in &decided.variants { (text::of_variant(variant, &decided.clusters)) } }))
+        }
+        h3 { "Status at the end" }
+        @for one in &decided.conditions { p { (condition(one)) } }
+        h3 { "Clusters" }
+        (table("Clusters", &["Cluster", "Decision", "Affinity score", "Spread score", "Reason"], &html! {
+            @for one in &decided.clusters { (cluster(one)) }
+        }))
+    }
+}
+
+fn cluster(cluster: &Cluster) -> Markup {
+    let badge = match cluster.fate {
+        Fate::Picked => Badge(Tone::Busy, "Picked"),
+        Fate::Kept => Badge(Tone::Good, "Kept"),
+        Fate::Dropped => Badge(Tone::Bad, "Dropped"),
+        Fate::Unpicked => Badge(Tone::Waiting, "Not picked"),
+    };
+    html! {
+        tr id={ "c-" (cluster.name) } {
+            th scope="row" { (cluster_link(&cluster.name)) }
+            td { (badge) }
+            td { (or_dash(cluster.affinity_score)) }
+            td { (or_dash(cluster.topology_spread_score)) }
+            td { (long(&cluster.reason)) }
+        }
+    }
+}

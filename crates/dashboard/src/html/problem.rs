@@ -1,0 +1,84 @@
+//! Problems and notices.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use super::parts::{long, namespace_field, time};
+use super::{Content, Lifetime};
+use crate::model::notice::{Notice, Problem};
+use crate::route::{Page, Route};
+
+pub fn alone(problem: &Problem) -> Content {
+    with_advice(problem, &html! {})
+}
+
+/// In place of a page, with a way to go on.
+pub fn page(route: &Route, problem: &Problem) -> Content {
+    let list = if route.page == Page::Runs {
+        Page::Runs
+    } else {
+        Page::Placements
+    };
+    let advice = html! {
+        @if let Page::Confirm(run, _) = &route.page {
+            p { a href=(Route::run(&route.key(run))) { "Back to the run" } }
+        } @else if matches!(problem, Problem::Forbidden { .. }) {
+            p { "If your permissions are for one namespace, enter it here. After you get a permission, reload the page." }
+            form.filter action=(list.path()) { (namespace_field(route)) button { "Show" } }
+        }
+    };
+    with_advice(problem, &advice)
+}
+
+fn with_advice(problem: &Problem, advice: &Markup) -> Content {
+    let body =
+        html! { h1 { (problem.title()) } p #problem { (long(&problem.to_string())) } (advice) };
+    Content {
+        status: status(problem),
+        lifetime: match problem {
+            Problem::Outage(_) => Lifetime::UntilRetried,
+            _ => Lifetime::UntilChanged,
+        },
+        ..Content::new(problem.title(), body)
+    }
+}
+
+pub const fn status(problem: &Problem) -> StatusCode {
+    match problem {
+        Problem::Forbidden { .. } | Problem::ForeignForm => StatusCode::FORBIDDEN,
+        Problem::Loading(_) => StatusCode::ACCEPTED,
+        Problem::Outage(_) => StatusCode::SERVICE_UNAVAILABLE,
+        Problem::Absent(_) => StatusCode::NOT_FOUND,
+        Problem::TooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+        Problem::Failed(_) => StatusCode::UNPROCESSABLE_ENTITY,
+    }
+}
+
+pub fn with_notices(notices: &[Notice], content: Content) -> Content {
+    let body = html! {
+        // Screen readers announce these warnings, but not the details, which change with each retry.
+        div #warnings role="status" {
+            @if notices.iter().any(|notice| matches!(notice, Notice::Stale(_))) {
+                p.notice.warning { "This page is not up to date, because a watch on the API server fails. It catches up when the watch works again." }
+            }
+            @if notices.iter().any(|notice| matches!(notice, Notice::NoHub(_))) {
+                p.notice.warning { "No hub is running. Statuses don't change until a hub runs again." }
+            }
+        }
+        div #notices {
+            @for notice in notices {
+                @match notice {
+                    Notice::Missing(what, problem) => details.notice {
+                        summary { (what) " are not shown. " (problem.title()) "." }
+                        (long(&problem.to_string()))
+                    },
+                    Notice::Stale(why) => p.muted { (long(why)) },
+                    Notice::NoHub(since) => p.muted { "The hub last renewed its lease " (time(Some(*since))) "." },
+                    Notice::Unreadable(why) => p.notice { "An object can't be read, so it is missing or outdated here: " (long(why)) },
+                }
+            }
+        }
+        (content.body)
+    };
+    Content { body, ..content }
+}

@@ -1,0 +1,113 @@
+//! The kinds that pages watch, and what the feeds keep of them.
+
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::Event;
+use kube::ResourceExt;
+use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::conditions::{SCHEDULED, Stage};
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta, UpdateRun};
+use windlass_api::{Condition, ObjectKey, labels};
+use windlass_plan::owner::{placement_of, placement_of_run};
+
+use crate::feed::Watched;
+
+/// Pages show the message of a cluster's condition only if it is the last one or is not True. With thousands of
+/// clusters, the other messages would take most of the memory.
+fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
+    let is_stage = |condition: &&mut Condition| {
+        condition.type_ == SCHEDULED || Stage::parse(&condition.type_).is_some()
+    };
+    let stages = conditions.iter_mut().flatten().filter(is_stage);
+    for condition in stages
+        .rev()
+        .skip(1)
+        .filter(|earlier| earlier.status == "True")
+    {
+        condition.message = String::new();
+    }
+}
+
+impl Watched for Placement {
+    fn trim(&mut self) {
+        self.metadata
+            .annotations
+            .iter_mut()
+            .for_each(|all| drop(all.remove(labels::KUBECTL_LAST_APPLIED)));
+        let entries = self
+            .status
+            .iter_mut()
+            .flat_map(|status| status.placement_statuses.iter_mut().flatten());
+        entries.for_each(|entry| trim_messages(&mut entry.conditions));
+    }
+}
+
+impl Watched for Binding {
+    fn trim(&mut self) {
+        (
+            self.metadata.annotations,
+            self.metadata.finalizers,
+            self.metadata.owner_references,
+        ) = (None, None, None);
+        self.status
+            .iter_mut()
+            .for_each(|status| trim_messages(&mut status.conditions));
+    }
+
+    fn parent(&self) -> Option<String> {
+        placement_of(self).map(|key| key.to_string())
+    }
+}
+
+impl Watched for PolicySnapshot {
+    fn trim(&mut self) {
+        if self
+            .labels()
+            .get(labels::IS_LATEST_SNAPSHOT)
+            .is_some_and(|latest| latest == "false")
+        {
+            self.status = None;
+        }
+    }
+
+    fn parent(&self) -> Option<String> {
+        placement_of(self).map(|key| key.to_string())
+    }
+}
+
+impl Watched for SnapshotMeta {
+    fn parent(&self) -> Option<String> {
+        placement_of(self).map(|key| key.to_string())
+    }
+}
+
+impl Watched for UpdateRun {
+    fn parent(&self) -> Option<String> {
+        Some(placement_of_run(self).to_string())
+    }
+}
+
+impl Watched for Event {
+    fn parent(&self) -> Option<String> {
+        let about = &self.involved_object;
+        let namespace = about.namespace.as_deref().unwrap_or_default();
+        Some(ObjectKey::namespaced(namespace, about.name.as_ref()?).to_string())
+    }
+}
+
+impl Watched for AddonChart {
+    fn trim(&mut self) {
+        self.spec
+            .versions
+            .iter_mut()
+            .for_each(|version| (version.urls, version.digest) = (None, None));
+    }
+}
+
+impl Watched for MemberCluster {}
+
+impl Watched for Lease {}
+
+impl Watched for Addon {}
+
+impl Watched for AddonRepository {}

@@ -1,0 +1,93 @@
+//! Web pages that show the fleet, for `windlass dashboard` and `windlass hub --dashboard`.
+//!
+//! A request goes through these modules, from the last to the first:
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `route` | URLs; pure |
+//! | `model` | from objects to view models; pure |
+//! | `html` | from view models to HTML; pure |
+//! | `delta` | the changed parts of a page; pure |
+//! | `viewer` | whose credentials a request uses |
+//! | `feed`, `kinds` | watches that open pages share |
+//! | `reader` | what one viewer can read of them |
+//! | `fetch` | what is read on demand |
+//! | `pages` | what each page reads and draws |
+//! | `live` | draws a page again when something changes |
+//! | `actions` | approve, stop, resume, roll back |
+//! | `guard` | checks of the host, the origin and the form token; pure |
+//! | `handlers`, `server` | HTTP |
+
+mod actions;
+mod delta;
+mod feed;
+mod fetch;
+mod guard;
+mod handlers;
+mod html;
+mod kinds;
+mod live;
+mod model;
+mod pages;
+mod reader;
+mod route;
+mod server;
+#[cfg(test)]
+mod testing;
+mod viewer;
+
+use std::convert::Infallible;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use kube::Client;
+use kube::config::Kubeconfig;
+use tokio::net::TcpListener;
+use windlass_client::Failure;
+use windlass_hub::ApiFilter;
+
+use self::handlers::App;
+use self::route::{Page, Route};
+use self::viewer::Access;
+
+pub use self::guard::host_name;
+
+pub use self::route::is_namespace;
+
+/// A dashboard that knows whose credentials its requests use.
+#[non_exhaustive]
+pub struct Dashboard {
+    access: Access,
+}
+
+impl Dashboard {
+    /// Uses the client's credentials for every request. `namespace` replaces the kubeconfig's, unless it is empty.
+    pub async fn for_user(client: Client, namespace: &str) -> Result<Self, Failure> {
+        let access = Access::own(client, namespace).await?;
+        Ok(Self { access })
+    }
+
+    /// Requires a token with each request. It never uses the kubeconfig's credentials.
+    pub async fn for_tokens(kubeconfig: Kubeconfig) -> Result<Self, Failure> {
+        let access = Access::by_token(kubeconfig).await?;
+        Ok(Self { access })
+    }
+
+    /// Serves until the result is dropped. `hosts` are the allowed host names besides localhost.
+    pub fn serve(
+        self,
+        listener: TcpListener,
+        hosts: Vec<String>,
+        filter: ApiFilter,
+    ) -> BoxFuture<'static, Infallible> {
+        server::serve(listener, App::new(self.access, hosts, filter)).boxed()
+    }
+}
+
+/// The path of the page to open first: the placements of a namespace, or the fleet if `namespace` is empty.
+pub fn first_page(namespace: &str) -> String {
+    match namespace {
+        "" => Route::to(Page::Fleet).to_string(),
+        namespace => Route::to(Page::Placements).within(namespace).to_string(),
+    }
+}

@@ -1,0 +1,349 @@
+//! Draws a page, and draws it again when something that it shows changes.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::sse::Event;
+use futures::{FutureExt, Stream, stream};
+use parking_lot::Mutex;
+use serde_json::json;
+use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
+use windlass_api::backoff;
+use windlass_cluster::clock::{self, Instant};
+use windlass_hub::ApiFilter;
+
+use crate::delta::{Sent, hash};
+use crate::feed::Feeds;
+use crate::html::{Content, Lifetime, problem};
+use crate::model::notice::Problem;
+use crate::pages::{self, Draw};
+use crate::reader::Reader;
+use crate::route::Route;
+use crate::viewer::Viewer;
+
+/// Drawn pages that are kept for other viewers.
+const KEPT: usize = 16;
+/// Previews, diffs and object pages that are read at the same time.
+const JOBS: usize = 4;
+/// Open pages.
+const STREAMS: usize = 500;
+/// The longest pause after an expensive page, before its next version.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// The pause before a page is drawn again after a request for it has failed. It doubles with each failure.
+const RETRY: Duration = Duration::from_secs(3);
+/// How often that is repeated. The dashboard may never reach a cluster, for example from a laptop.
+const REPEATS: u32 = 5;
+/// The version that a browser gets with such a page, so that its stream draws it again.
+const OUTDATED: u64 = 0;
+
+type Drawing = Arc<OnceCell<Content>>;
+
+pub struct Painter {
+    pub filter: ApiFilter,
+    feeds: Arc<Feeds>,
+    recent: Mutex<VecDeque<(u64, Drawing)>>,
+    /// One page is drawn at a time, so that viewers can't take more than one core from a hub.
+    drawing: Arc<Semaphore>,
+    jobs: Arc<Semaphore>,
+    streams: Arc<Semaphore>,
+}
+
+/// A page that was read but not drawn yet.
+struct Read {
+    /// Equal versions give equal pages.
+    version: u64,
+    draw: Result<Draw, Problem>,
+}
+
+impl Painter {
+    pub fn new(filter: ApiFilter) -> Arc<Self> {
+        Arc::new(Self {
+            filter,
+            feeds: Feeds::new(),
+            recent: Mutex::default(),
+            drawing: Arc::new(Semaphore::new(1)),
+            jobs: Arc::new(Semaphore::new(JOBS)),
+            streams: Arc::new(Semaphore::new(STREAMS)),
+        })
+    }
+
+    /// A page and its version.
+    pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
+        let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
+        let read = self.read(route, &mut reader).await;
+        let version = read.version;
+        let content = self.draw(route, read, &reader).await;
+        match content.lifetime {
+            Lifetime::UntilChanged => (content, version),
+            Lifetime::UntilRetried => (content, OUTDATED),
+        }
+    }
+
+    /// The changes of a page of which the browser has this version; none if too many pages are open.
+    pub fn follow(
+        self: &Arc<Self>,
+        route: Route,
+        viewer: Arc<Viewer>,
+        version: Option<u64>,
+    ) -> Option<impl Stream<Item = Result<Event, Infallible>> + use<>> {
+        let page = OpenPage {
+            _place: Arc::clone(&self.streams).try_acquire_owned().ok()?,
+            reader: Reader::new(Arc::clone(&self.feeds), viewer),
+            painter: Arc::clone(self),
+            route,
+            version: version.unwrap_or(OUTDATED),
+            sent: Sent::default(),
+            pause: None,
+            failures: 0,
+            retry_at: None,
+        };
+        Some(stream::unfold(Some(page), |page| async {
+            let mut page = page?;
+            Some(match page.next().await {
+                Some(event) => (Ok(event), Some(page)),
+                None => (Ok(signed_out()), None),
+            })
+        }))
+    }
+
+    /// Runs work to its end, even if the browser leaves: it may have started watches that only it can stop.
+    pub async fn job<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = Result<T, Problem>> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let permit = Arc::clone(&self.jobs).acquire_owned().await;
+        let task = clock::spawn("dashboard job", async move {
+            let _permit = permit;
+            // A bug in a page must not end the hub.
+            AssertUnwindSafe(work).catch_unwind().await.ok()
+        });
+        task.await
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| Err(Problem::bug()))
+    }
+
+    async fn read(&self, route: &Route, reader: &mut Reader) -> Read {
+        reader.begin().await;
+        let draw = pages::read(route.clone(), reader, &self.filter).await;
+        let content = match &draw {
+            Ok(Draw::Shared(_)) => reader.version(),
+            Ok(Draw::Private(version, _)) => *version,
+            Err(problem) => hash(problem),
+        };
+        Read {
+            version: hash((route, content, reader.notices())),
+            draw,
+        }
+    }
+
+    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> Content {
+        let content = match read.draw {
+            Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
+            Ok(Draw::Private(_, draw)) => self.job(draw).await,
+            Err(problem) => Err(problem),
+        };
+        let content = content.unwrap_or_else(|problem| problem::page(route, &problem));
+        problem::with_notices(reader.notices(), content)
+    }
+
+    async fn shared(&self, version: u64, draw: Box<dyn FnOnce() -> Content + Send>) -> Content {
+        let drawing = {
+            let mut recent = self.recent.lock();
+            let known = recent.iter().find(|(known, _)| *known == version);
+            known
+                .map(|(_, drawing)| Arc::clone(drawing))
+                .unwrap_or_else(|| {
+                    let drawing = Drawing::default();
+                    recent.truncate(KEPT - 1);
+                    recent.push_front((version, Arc::clone(&drawing)));
+                    drawing
+                })
+        };
+        let drawn = drawing.get_or_init(|| async {
+            let turn = Arc::clone(&self.drawing).acquire_owned().await;
+            // The work keeps its turn, because it continues if the browser leaves.
+            let draw = move || {
+                let _turn = turn;
+                draw()
+            };
+            let drawn = clock::spawn_blocking("dashboard page", draw).await;
+            drawn.unwrap_or_else(|_| problem::alone(&Problem::bug()))
+        });
+        drawn.await.clone()
+    }
+}
+
+/// Makes the browser load the page again, which then asks for a token.
+pub fn signed_out() -> Event {
+    Event::default().event("signed-out").data("{}")
+}
+
+struct OpenPage {
+    painter: Arc<Painter>,
+    route: Route,
+    reader: Reader,
+    version: u64,
+    sent: Sent,
+    /// Before the next version; none before the first one.
+    pause: Option<Duration>,
+    /// How many attempts in a row to draw this version have failed.
+    failures: u32,
+    retry_at: Option<Instant>,
+    _place: OwnedSemaphorePermit,
+}
+
+impl OpenPage {
+    /// Waits for the next change; none if the viewer must sign in again. The first event comes at once.
+    async fn next(&mut self) -> Option<Event> {
+        loop {
+            let is_first = self.pause.is_none();
+            if let Some(pause) = self.pause.replace(Duration::ZERO) {
+                clock::sleep(pause).await;
+                self.wait().await;
+            }
+            let read = self.painter.read(&self.route, &mut self.reader).await;
+            if self.reader.is_signed_out() {
+                return None;
+            }
+            let mut message = json!({});
+            let is_due = self.retry_at.is_some_and(|at| at <= clock::monotonic());
+            if is_due || self.version != read.version {
+                let content = self.draw(read).await;
+                if let Some(steps) = self.sent.update(&content.body.0) {
+                    message = json!({ "title": content.full_title(), "steps": steps });
+                }
+            }
+            if is_first || message.get("steps").is_some() {
+                let version = if self.failures == 0 {
+                    self.version
+                } else {
+                    OUTDATED
+                };
+                message["version"] = json!(version.to_string());
+                return Some(Event::default().data(message.to_string()));
+            }
+        }
+    }
+
+    async fn wait(&mut self) {
+        match self.retry_at {
+            Some(at) => drop(tokio::time::timeout_at(at, self.reader.changed()).await),
+            None => self.reader.changed().await,
+        }
+    }
+
+    async fn draw(&mut self, read: Read) -> Content {
+        let (began, version) = (clock::monotonic(), read.version);
+        let content = self.painter.draw(&self.route, read, &self.reader).await;
+        let now = clock::monotonic();
+        // A page that takes longer to draw is drawn less often.
+        self.pause = Some(now.saturating_duration_since(began).min(LONGEST_PAUSE));
+        self.failures = match content.lifetime {
+            Lifetime::UntilChanged => 0,
+            Lifetime::UntilRetried if version == self.version => self.failures + 1,
+            Lifetime::UntilRetried => 1,
+        };
+        self.version = version;
+        let repeats = (1..=REPEATS).contains(&self.failures);
+        self.retry_at =
+            repeats.then(|| now + backoff::delay(RETRY, self.failures - 1, Duration::MAX));
+        content
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt::Debug;
+
+    use futures::StreamExt;
+    use serde_json::Value;
+    use windlass_api::{ObjectKey, labels};
+
+    use super::*;
+    use crate::route::{Page, Tab};
+    use crate::testing::Account;
+
+    fn snapshot(index: u64, greeting: &str) -> (&'static str, Value) {
+        let settings = json!({ "apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": { "name": "settings", "namespace": "web" }, "data": { "greeting": greeting } });
+        let metadata = json!({
+            "name": format!("web-{index}-snapshot"), "resourceVersion": "1",
+            "labels": { labels::PARENT_PLACEMENT: "web", labels::RESOURCE_INDEX: index.to_string() },
+            "annotations": { labels::RESOURCE_HASH: greeting, labels::NUMBER_OF_RESOURCE_SNAPSHOTS: "1" },
+        });
+        let object = json!({ "metadata": metadata, "spec": { "selectedResources": [settings] } });
+        ("clusterresourcesnapshots", object)
+    }
+
+    fn account() -> Arc<Account> {
+        let placement =
+            json!({ "metadata": { "name": "web" }, "spec": { "resourceSelectors": [] } });
+        Arc::new(Account::with(vec![
+            ("clusterresourceplacements", placement),
+            snapshot(0, "hello"),
+            snapshot(1, "goodbye"),
+        ]))
+    }
+
+    /// An open diff whose first read has failed.
+    async fn failed_diff(account: &Arc<Account>) -> impl Stream<Item: Debug> + Unpin + use<> {
+        account.refuse("web-1-snapshot", 503);
+        let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
+        let events = Painter::new(ApiFilter::default()).follow(route, account.viewer(), None);
+        let mut events = Box::pin(events.unwrap());
+        assert!(
+            next(&mut events)
+                .await
+                .contains("No answer from the API server")
+        );
+        events
+    }
+
+    /// The next event within two minutes.
+    async fn next(events: &mut (impl Stream<Item: Debug> + Unpin)) -> String {
+        let event = tokio::time::timeout(Duration::from_secs(120), events.next()).await;
+        format!("{:?}", event.ok())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_read_is_repeated_without_a_change() {
+        let account = account();
+        let mut events = failed_diff(&account).await;
+        account.accept();
+        assert!(next(&mut events).await.contains("goodbye"));
+        let before = account.requests();
+        assert_eq!(next(&mut events).await, "None");
+        assert_eq!(
+            account.requests(),
+            before,
+            "a complete page is not read again"
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_that_keeps_failing_is_given_up() {
+        let account = account();
+        let mut events = failed_diff(&account).await;
+        let mut requests = Vec::new();
+        for _ in 0..2 {
+            let before = account.requests();
+            assert_eq!(next(&mut events).await, "None");
+            requests.push(account.requests() - before);
+        }
+        assert_eq!(requests, [10, 0], "five times both snapshots, then nothing");
+    }
+
+    #[tokio::test]
+    async fn open_pages_are_limited() {
+        let (painter, viewer) = (Painter::new(ApiFilter::default()), account().viewer());
+        let open = || painter.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
+        let mut pages: Vec<_> = (0..=STREAMS).filter_map(|_| open()).collect();
+        assert_eq!(pages.len(), STREAMS);
+        pages.pop();
+        assert!(open().is_some());
+    }
+}

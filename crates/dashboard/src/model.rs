@@ -1,0 +1,21 @@
+//! Pure functions from objects to what the pages show. They extend the view models of `windlass status`, `windlass run
+//! show` and `windlass plan`, so the commands and the pages agree.
+
+pub mod addons;
+pub mod events;
+pub mod fleet;
+pub mod notice;
+pub mod object;
+pub mod placement;
+pub mod run;
+pub mod scheduling;
+mod selector;
+#[cfg(test)]
+pub mod testing;
+pub mod versions;
+
+use windlass_views::tone::Tone;
+
+/// A state, as a word with a tone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Badge(pub Tone, pub &'static str);

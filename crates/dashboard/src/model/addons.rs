@@ -1,0 +1,210 @@
+//! Addons, their repositories, and the charts in those.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::collections::StableSort;
+use windlass_api::{Condition, Time, text};
+use windlass_status::conditions::{find, is_true};
+use windlass_views::addon::summary;
+use windlass_views::tone::Tone;
+
+use super::Badge;
+
+type List<'a, K> = Option<&'a [Arc<K>]>;
+
+/// A list is none if the viewer can't read it.
+pub struct Addons<'a> {
+    pub installed: Option<Vec<Installed<'a>>>,
+    pub repositories: Option<Vec<Repository<'a>>>,
+    pub charts: Option<Vec<Chart<'a>>>,
+}
+
+pub struct Installed<'a> {
+    pub addon: &'a Addon,
+    pub state: Badge,
+    pub message: &'a str,
+    pub since: Option<Time>,
+    pub deadline: Option<Time>,
+}
+
+pub struct Repository<'a> {
+    pub repository: &'a AddonRepository,
+    pub state: Badge,
+    pub message: &'a str,
+}
+
+pub struct Chart<'a> {
+    pub chart: &'a AddonChart,
+    /// Of its latest version.
+    pub state: Badge,
+    pub versions: usize,
+}
+
+pub fn of<'a>(
+    (addons, repositories, charts): (
+        List<'a, Addon>,
+        List<'a, AddonRepository>,
+        List<'a, AddonChart>,
+    ),
+    search: &str,
+    now: Timestamp,
+) -> Addons<'a> {
+    fn matching<'a, K: ResourceExt, T>(
+        all: List<'a, K>,
+        search: &str,
+        row: impl Fn(&'a K) -> T,
+    ) -> Option<Vec<T>> {
+        let mut all: Vec<_> = all?
+            .iter()
+            .filter(|object| object.name_any().contains(search))
+            .collect();
+        all.stable_sort_by_key(|object| text::natural(&object.name_any()));
+        Some(all.into_iter().map(|object| row(object)).collect())
+    }
+    Addons {
+        installed: matching(addons, search, |addon| installed(addon, now)),
+        repositories: matching(repositories, search, repository),
+        charts: matching(charts, search, chart),
+    }
+}
+
+/// The state in the conditions Ready and Stalled, and why the object is not ready.
+fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> (Badge, &'a str) {
+    let conditions = conditions.unwrap_or_default();
+    let ready = find(conditions, "Ready")
+        .filter(|ready| ready.observed_generation >= object.meta().generation);
+    match ready {
+        _ if object.meta().deletion_timestamp.is_some() => (Badge(Tone::Busy, "Deleting"), ""),
+        None => (Badge(Tone::Waiting, "Pending"), ""),
+        Some(ready) if ready.status == "True" => (Badge(Tone::Good, "Ready"), ""),
+        Some(ready) if is_true(conditions, "Stalled") => {
+            (Badge(Tone::Bad, "Stalled"), &ready.message)
+        }
+        Some(ready) => (Badge(Tone::Busy, "Reconciling"), &ready.message),
+    }
+}
+
+fn installed(addon: &Addon, now: Timestamp) -> Installed<'_> {
+    let (state, message) = state(
+        addon,
+        addon
+            .status
+            .as_ref()
+            .and_then(|status| status.conditions.as_deref()),
+    );
+    let clock = summary(addon, now).map(|summary| {
+        let view = summary.view();
+        (view.processing_since, view.processing_deadline)
+    });
+    let (since, deadline) = clock.unwrap_or_default();
+    Installed {
+        addon,
+        state,
+        message,
+        since,
+        deadline,
+    }
+}
+
+fn repository(repository: &AddonRepository) -> Repository<'_> {
+    let conditions = repository
+        .status
+        .as_ref()
+        .and_then(|status| status.conditions.as_deref());
+    let unsynced = conditions
+        .and_then(|list| find(list, "Synced"))
+        .filter(|synced| synced.status == "False");
+    let (state, message) = match (state(repository, conditions), unsynced) {
+        _ if repository.spec.suspend == Some(true) => (Badge(Tone::Waiting, "Suspended"), ""),
+        // Its charts from an earlier read still work.
+        ((Badge(Tone::Good, _), _), Some(synced)) => {
+            (Badge(Tone::Unknown, "Not synced"), &*synced.message)
+        }
+        (state, _) => state,
+    };
+    Repository {
+        repository,
+        state,
+        message,
+    }
+}
+
+fn chart(chart: &AddonChart) -> Chart<'_> {
+    let spec = &chart.spec;
+    let latest = spec
+        .versions
+        .iter()
+        .find(|version| Some(&version.version) == spec.latest.as_ref());
+    Chart {
+        chart,
+        state: match latest.filter(|version| version.unavailable.is_none()) {
+            None => Badge(Tone::Bad, "Unavailable"),
+            Some(version) if version.deprecated == Some(true) => Badge(Tone::Unknown, "Deprecated"),
+            Some(version) if version.library == Some(true) => Badge(Tone::Waiting, "Library"),
+            Some(_) => Badge(Tone::Good, "Available"),
+        },
+        versions: spec.versions.len()
+            + usize::try_from(spec.omitted_versions.unwrap_or(0)).unwrap_or(0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::testing::{conditions, object};
+
+    #[test]
+    fn the_state_of_a_repository() {
+        for (words, generation, suspend, expected) in [
+            ("Ready Synced", 1, false, ("Ready", "")),
+            ("Ready Synced", 2, false, ("Pending", "")),
+            ("Ready Synced", 1, true, ("Suspended", "")),
+            (
+                "Ready Synced=False",
+                1,
+                false,
+                ("Not synced", "about Synced"),
+            ),
+            (
+                "Ready=False Reconciling",
+                1,
+                false,
+                ("Reconciling", "about Ready"),
+            ),
+            ("Ready=False Stalled", 1, false, ("Stalled", "about Ready")),
+        ] {
+            let stored = object(json!({ "metadata": { "generation": generation },
+                "spec": { "url": "oci://a", "suspend": suspend }, "status": { "conditions": conditions(words) } }));
+            let shown = repository(&stored);
+            assert_eq!((shown.state.1, shown.message), expected, "{words}");
+        }
+    }
+
+    #[test]
+    fn the_state_of_a_chart_is_that_of_its_latest_version() {
+        for (latest, expected) in [
+            (json!({ "version": "2.0.0" }), "Available"),
+            (
+                json!({ "version": "2.0.0", "deprecated": true }),
+                "Deprecated",
+            ),
+            (json!({ "version": "2.0.0", "library": true }), "Library"),
+            (
+                json!({ "version": "2.0.0", "unavailable": "RemovedFromRepository" }),
+                "Unavailable",
+            ),
+        ] {
+            let stored = object(
+                json!({ "metadata": {}, "spec": { "repository": "r", "chart": "c", "latest": "2.0.0",
+                "omittedVersions": 3, "versions": [{ "version": "3.0.0-rc.1" }, latest] } }),
+            );
+            let shown = chart(&stored);
+            assert_eq!((shown.state.1, shown.versions), (expected, 5));
+        }
+    }
+}

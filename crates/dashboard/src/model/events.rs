@@ -1,0 +1,96 @@
+//! The events of a placement.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Event;
+use windlass_api::collections::StableSort;
+use windlass_views::tone::Tone;
+
+use super::Badge;
+
+pub struct Line {
+    pub name: String,
+    pub severity: Badge,
+    pub reason: String,
+    pub message: String,
+    pub count: i32,
+    pub last_seen: Option<Timestamp>,
+}
+
+/// The newest comes first. Events of an earlier placement with the same name are omitted.
+pub fn of(events: &[Arc<Event>], uid: &str) -> Vec<Line> {
+    let own = events.iter().filter(|event| {
+        event
+            .involved_object
+            .uid
+            .as_deref()
+            .is_none_or(|own| own == uid)
+    });
+    let mut lines: Vec<Line> = own.map(|event| line(event)).collect();
+    lines.stable_sort_by_key(|line| Reverse(line.last_seen));
+    lines
+}
+
+/// Events from the two APIs keep their count and time in different fields.
+fn line(event: &Event) -> Line {
+    let series = event.series.as_ref();
+    let precise = series
+        .and_then(|series| series.last_observed_time.as_ref())
+        .or(event.event_time.as_ref());
+    Line {
+        name: event.metadata.name.clone().unwrap_or_default(),
+        severity: match event.type_.as_deref() {
+            Some("Warning") => Badge(Tone::Bad, "Warning"),
+            _ => Badge(Tone::Good, "Normal"),
+        },
+        reason: event.reason.clone().unwrap_or_default(),
+        message: event.message.clone().unwrap_or_default(),
+        count: series
+            .and_then(|series| series.count)
+            .or(event.count)
+            .unwrap_or(1),
+        last_seen: precise
+            .map(|time| time.0)
+            .max(event.last_timestamp.as_ref().map(|time| time.0)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::model::testing::object;
+
+    #[test]
+    fn the_latest_occurrence_decides_the_order() {
+        let events = [
+            (
+                "once",
+                "u",
+                json!({ "eventTime": "2026-01-01T00:02:00.000000Z" }),
+            ),
+            (
+                "old-api",
+                "u",
+                json!({ "lastTimestamp": "2026-01-01T00:01:00Z", "count": 2 }),
+            ),
+            (
+                "series",
+                "u",
+                json!({ "eventTime": "2026-01-01T00:00:00.000000Z",
+                "series": { "count": 3, "lastObservedTime": "2026-01-01T00:03:00.000000Z" } }),
+            ),
+            ("earlier-placement", "other", json!({})),
+        ]
+        .map(|(name, uid, mut event)| {
+            (event["metadata"], event["involvedObject"]) =
+                (json!({ "name": name }), json!({ "uid": uid }));
+            object(event)
+        });
+        let lines = super::of(&events, "u");
+        let found: Vec<_> = lines.iter().map(|line| (&*line.name, line.count)).collect();
+        assert_eq!(found, [("series", 3), ("once", 1), ("old-api", 2)]);
+    }
+}

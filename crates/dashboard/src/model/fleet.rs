@@ -1,0 +1,388 @@
+//! The lists of clusters and of placements.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use windlass_api::collections::StableSort;
+use windlass_api::member::MemberCluster;
+use windlass_api::quantity::Quantity;
+use windlass_api::{ObjectKey, labels, text};
+use windlass_hub::members::status::{NODE_COUNT, VERSION};
+use windlass_plan::cluster::is_push;
+use windlass_scheduler::selector::Selector;
+use windlass_status::processing::reachable_since;
+use windlass_views::table::by_key;
+use windlass_views::tone::Tone;
+
+use super::placement::{Placed, State, Surroundings, unhealthy};
+use super::{Badge, selector};
+use crate::route::{Route, Sort};
+
+pub struct Fleet {
+    /// How many clusters have each health, before filters.
+    pub health: Vec<(Badge, usize)>,
+    /// Those that the filters match, in order.
+    pub clusters: Vec<Cluster>,
+    /// Why the label selector is invalid.
+    pub error: Option<String>,
+}
+
+pub struct Cluster {
+    pub name: String,
+    pub health: Badge,
+    /// Why it is not healthy.
+    pub problem: Option<String>,
+    pub since: Option<Timestamp>,
+    pub version: Option<String>,
+    pub nodes: Option<u64>,
+    /// In cores.
+    pub cpu: Option<Capacity>,
+    /// In GiB.
+    pub memory: Option<Capacity>,
+    pub delivery: &'static str,
+    pub labels: Vec<String>,
+    pub taints: Vec<String>,
+    /// None if the viewer can't read placements.
+    pub placements: Option<Placements>,
+}
+
+/// Tenths of a unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Capacity {
+    pub available: i128,
+    pub allocatable: i128,
+}
+
+#[derive(Clone, Default)]
+pub struct Placements {
+    pub total: usize,
+    pub ready: usize,
+    /// By state. The list of all clusters omits those that are ready.
+    pub listed: Vec<Here>,
+}
+
+/// A placement on a cluster.
+#[derive(Clone)]
+pub struct Here {
+    pub placement: ObjectKey,
+    pub state: State,
+    pub version: Option<u64>,
+    pub target: Option<u64>,
+}
+
+pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
+    let surroundings = Surroundings::of_clusters(clusters);
+    // An unreachable cluster says so itself, once.
+    let is_listed = |_: &str, state| !matches!(state, State::Ready | State::Unreachable);
+    let mut placements = placed.map(|placed| by_cluster(placed, &surroundings, is_listed));
+    let mut counts = BTreeMap::new();
+    for Badge(tone, word) in clusters.iter().map(|cluster| health(cluster)) {
+        *counts.entry((tone, word)).or_default() += 1;
+    }
+    let parsed = selector::parse(&route.selector);
+    let selector = parsed
+        .as_ref()
+        .ok()
+        .and_then(|selector| Selector::new(selector).ok());
+    let matching = clusters.iter().filter(|cluster| {
+        cluster.name_any().contains(&route.search)
+            && selector
+                .as_ref()
+                .is_some_and(|of| of.matches(cluster.labels()))
+    });
+    let mut rows: Vec<Cluster> = matching
+        .map(|cluster| row(cluster, placements.as_mut()))
+        .collect();
+    sort(&mut rows, route.sort);
+    Fleet {
+        health: counts
+            .into_iter()
+            .map(|((tone, word), count)| (Badge(tone, word), count))
+            .collect(),
+        clusters: rows,
+        error: parsed.as_ref().err().cloned(),
+    }
+}
+
+/// One cluster, with all its placements.
+pub fn cluster(cluster: &Arc<MemberCluster>, placed: Option<&[Placed]>) -> Cluster {
+    let (own, surroundings) = (
+        cluster.name_any(),
+        Surroundings::of_clusters(std::slice::from_ref(cluster)),
+    );
+    row(
+        cluster,
+        placed
+            .map(|placed| by_cluster(placed, &surroundings, |name, _| name == own))
+            .as_mut(),
+    )
+}
+
+fn by_cluster(
+    placed: &[Placed],
+    surroundings: &Surroundings,
+    is_listed: impl Fn(&str, State) -> bool,
+) -> HashMap<String, Placements> {
+    let mut all: HashMap<&str, Placements> = HashMap::new();
+    for overview in placed.iter().map(|placed| placed.overview(surroundings)) {
+        for on in &overview.clusters {
+            let placements = all.entry(on.name).or_default();
+            placements.total += 1;
+            placements.ready += usize::from(on.state == State::Ready);
+            placements
+                .listed
+                .extend(is_listed(on.name, on.state).then(|| Here {
+                    placement: overview.key.clone(),
+                    state: on.state,
+                    version: on.version,
+                    target: overview.target,
+                }));
+        }
+    }
+    all.values_mut().for_each(|placements| {
+        placements
+            .listed
+            .stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
+    });
+    all.into_iter()
+        .map(|(name, placements)| (name.to_owned(), placements))
+        .collect()
+}
+
+fn health(cluster: &MemberCluster) -> Badge {
+    match (
+        &cluster.metadata.deletion_timestamp,
+        unhealthy(cluster),
+        reachable_since(cluster),
+    ) {
+        (Some(_), ..) => Badge(Tone::Busy, "Leaving"),
+        (_, Some(_), _) => Badge(Tone::Bad, "Unhealthy"),
+        (_, _, Some(_)) => Badge(Tone::Good, "Healthy"),
+        (None, None, None) => Badge(Tone::Waiting, "Joining"),
+    }
+}
+
+fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<String, Placements>>) -> Cluster {
+    let status = cluster.status.as_ref();
+    let property = |name: &str| Some(status?.properties.as_ref()?.get(name)?.value.clone());
+    let capacity = |name: &str, unit: i128| {
+        let usage = status?.resource_usage.as_ref()?;
+        let [available, allocatable] = [&usage.available, &usage.allocatable].map(|amounts| {
+            Some(
+                Quantity::parse(&amounts.as_ref()?.get(name)?.0)
+                    .ok()?
+                    .nanos()
+                    / (unit * 100_000_000),
+            )
+        });
+        Some(Capacity {
+            available: available?,
+            allocatable: allocatable?,
+        })
+    };
+    let own = cluster
+        .labels()
+        .iter()
+        .filter(|(key, _)| *key != labels::MEMBER_NAME);
+    let taints = cluster.spec.taints.iter().flatten();
+    let name = cluster.name_any();
+    Cluster {
+        health: health(cluster),
+        problem: unhealthy(cluster).map(|condition| condition.message.clone()),
+        since: unhealthy(cluster).map(|condition| condition.last_transition_time.0),
+        version: property(VERSION),
+        nodes: property(NODE_COUNT).and_then(|count| count.parse().ok()),
+        cpu: capacity("cpu", 1),
+        memory: capacity("memory", 1 << 30),
+        delivery: if is_push(cluster) { "push" } else { "pull" },
+        labels: own.map(|(key, value)| format!("{key}={value}")).collect(),
+        taints: taints
+            .map(|taint| {
+                format!(
+                    "{}={}",
+                    taint.key,
+                    taint.value.as_deref().unwrap_or_default()
+                )
+            })
+            .collect(),
+        placements: placements.map(|all| all.remove(&name).unwrap_or_default()),
+        name,
+    }
+}
+
+/// Names break ties.
+fn sort(clusters: &mut [Cluster], by: Sort) {
+    clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name));
+    match by {
+        Sort::Name => {}
+        // Updates don't count, because rows would jump during each rollout.
+        Sort::Health => clusters.stable_sort_by_key(|cluster| {
+            let mut listed = cluster
+                .placements
+                .iter()
+                .flat_map(|placements| &placements.listed);
+            (
+                cluster.health.0,
+                !listed.any(|here| here.state == State::Failed),
+            )
+        }),
+        Sort::Version => clusters.stable_sort_by_key(|cluster| {
+            let parts = cluster
+                .version
+                .iter()
+                .flat_map(|version| version.split(|c: char| !c.is_ascii_digit()));
+            parts
+                .filter_map(|part| part.parse().ok())
+                .collect::<Vec<u64>>()
+        }),
+        Sort::Nodes => clusters.stable_sort_by_key(|cluster| Reverse(cluster.nodes)),
+        Sort::Cpu => clusters.stable_sort_by_key(|cluster| Reverse(cluster.cpu)),
+        Sort::Memory => clusters.stable_sort_by_key(|cluster| Reverse(cluster.memory)),
+    }
+}
+
+/// A line in the list of placements.
+pub struct Line {
+    pub key: ObjectKey,
+    pub state: Badge,
+    pub waits_for: Option<String>,
+    pub since: Option<Timestamp>,
+    pub states: BTreeMap<State, usize>,
+    pub versions: BTreeMap<Option<u64>, usize>,
+}
+
+/// Placements with failures come first.
+pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Route) -> Vec<Line> {
+    let surroundings = Surroundings::of_clusters(clusters);
+    let overviews = placed.iter().map(|placed| placed.overview(&surroundings));
+    let matching = overviews.filter(|overview| overview.key.to_string().contains(&route.search));
+    let mut lines: Vec<Line> = matching
+        .map(|overview| Line {
+            key: overview.key,
+            state: overview.state,
+            waits_for: overview.waits_for,
+            since: overview.summary.map(|summary| summary.since.0),
+            states: overview.states,
+            versions: overview.versions,
+        })
+        .collect();
+    lines.stable_sort_by_key(|line| {
+        let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed);
+        (is_fine, by_key(&line.key))
+    });
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::testing::{self, entry, placement};
+
+    fn member(name: &str, env: &str, health: &str, version: &str, cpu: &str) -> Arc<MemberCluster> {
+        let mut all =
+            serde_json::to_value(&*testing::cluster(name, &json!({ "env": env }), health)).unwrap();
+        all["status"]["properties"] =
+            json!({ VERSION: { "value": version, "observationTime": "2026-01-01T00:00:00Z" } });
+        all["status"]["resourceUsage"] = json!({ "available": { "cpu": cpu, "memory": "1536Mi" }, "allocatable": { "cpu": "16", "memory": "64Gi" } });
+        testing::object(all)
+    }
+
+    fn clusters() -> [Arc<MemberCluster>; 4] {
+        [
+            member("a", "dev", "Healthy", "v1.33.10", "500m"),
+            member("b", "prod", "Healthy", "v1.33.9", "12"),
+            member("c", "prod", "Healthy=False", "v1.34.0", "2"),
+            member("d", "prod", "", "v1.9.0", "3"),
+        ]
+    }
+
+    fn placed() -> [Placed; 2] {
+        let web = [
+            entry("a", "1", "Available"),
+            entry("b", "2", "Available=False/Timeout"),
+            entry("c", "2", "Available"),
+        ];
+        [
+            placement("db", "0", "", &[entry("a", "0", "Available")]),
+            placement("web", "2", "", &web),
+        ]
+        .map(|placement| Placed::new(placement, &[], &[]))
+    }
+
+    #[test]
+    fn clusters_are_filtered_and_sorted() {
+        for (url, expected) in [
+            ("/", "cdba"),
+            ("/?sort=name", "abcd"),
+            ("/?sort=version", "dbac"),
+            ("/?sort=cpu", "bdca"),
+            ("/?selector=env%3Dprod&sort=name", "bcd"),
+            ("/?search=b", "b"),
+            ("/?selector=env+prod", ""),
+        ] {
+            let fleet = of(&clusters(), Some(&placed()), &Route::parse(url).unwrap());
+            assert_eq!(
+                fleet
+                    .clusters
+                    .iter()
+                    .map(|row| &*row.name)
+                    .collect::<String>(),
+                expected,
+                "{url}"
+            );
+            assert_eq!(fleet.error.is_some(), expected.is_empty());
+        }
+    }
+
+    #[test]
+    fn a_cluster_shows_its_capacity_and_what_lags_there() {
+        let fleet = of(
+            &clusters(),
+            Some(&placed()),
+            &Route::parse("/?sort=name").unwrap(),
+        );
+        let rows = fleet.clusters.iter().map(|row| {
+            let placements = row.placements.as_ref().unwrap();
+            let listed: Vec<State> = placements.listed.iter().map(|here| here.state).collect();
+            (row.health.1, placements.ready, placements.total, listed)
+        });
+        assert_eq!(
+            rows.collect::<Vec<_>>(),
+            [
+                ("Healthy", 1, 2, vec![State::Behind]),
+                ("Healthy", 0, 1, vec![State::Failed]),
+                ("Unhealthy", 0, 1, vec![]),
+                ("Joining", 0, 0, vec![]),
+            ]
+        );
+        let tenths = |available, allocatable| {
+            Some(Capacity {
+                available,
+                allocatable,
+            })
+        };
+        assert_eq!(
+            (fleet.clusters[0].cpu, fleet.clusters[0].memory),
+            (tenths(5, 160), tenths(15, 640))
+        );
+    }
+
+    #[test]
+    fn placements_with_failures_come_first() {
+        let lines = placements(
+            &placed(),
+            &clusters(),
+            &Route::parse("/placements").unwrap(),
+        );
+        assert_eq!([&lines[0].key.name, &lines[1].key.name], ["web", "db"]);
+        assert_eq!(
+            lines[0].versions,
+            BTreeMap::from([(Some(1), 1), (Some(2), 2)])
+        );
+    }
+}

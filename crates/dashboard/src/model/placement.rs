@@ -1,0 +1,433 @@
+//! A placement, and its state on each cluster.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_aggregator::reachable::mark_of;
+use windlass_aggregator::readiness::{self, Readiness};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_aggregator::{is_change_pending, omitted_clusters};
+use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::{
+    PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
+};
+use windlass_api::scoped::{Binding, Placement, UpdateRun};
+use windlass_api::{Condition, ObjectKey, text};
+use windlass_plan::binding_status::running;
+use windlass_status::conditions::find;
+use windlass_status::defaults::rollout_type;
+use windlass_status::freshness::{Freshness, lag};
+use windlass_status::processing::reachable_since;
+use windlass_status::ready::is_failure;
+use windlass_views::placement::view::{self, ConditionView};
+use windlass_views::placement::{
+    cluster_summary_condition, entries, has_failing_workload, notes, of_placement,
+};
+use windlass_views::timeouts::{self, Clocks};
+use windlass_views::tone::Tone;
+
+use super::{Badge, run};
+
+/// The state of a placement on a cluster. Those that need attention come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum State {
+    Failed,
+    /// The cluster does not answer, so its last report may be outdated.
+    Unreachable,
+    /// The status omits the cluster, and its binding does not say either.
+    Unknown,
+    Updating,
+    /// The rollout has not reached it.
+    Waiting,
+    /// It is no longer selected, and still has the objects.
+    Leaving,
+    /// Another version than the target is available there, or the target with earlier overrides.
+    Behind,
+    Ready,
+}
+
+impl State {
+    pub const fn badge(self) -> Badge {
+        match self {
+            Self::Failed => Badge(Tone::Bad, "Failed"),
+            Self::Unreachable => Badge(Tone::Unknown, "Unreachable"),
+            Self::Unknown => Badge(Tone::Unknown, "Unknown"),
+            Self::Updating => Badge(Tone::Busy, "Updating"),
+            Self::Waiting => Badge(Tone::Waiting, "Waiting"),
+            Self::Leaving => Badge(Tone::Waiting, "To be removed"),
+            Self::Behind => Badge(Tone::Waiting, "Behind"),
+            Self::Ready => Badge(Tone::Good, "Ready"),
+        }
+    }
+}
+
+/// What other objects say about a placement's clusters.
+#[derive(Default)]
+pub struct Surroundings {
+    /// Clusters that don't answer, with the reason.
+    unreachable: HashMap<String, String>,
+    clocks: Option<Clocks>,
+}
+
+impl Surroundings {
+    pub fn of_clusters(clusters: &[Arc<MemberCluster>]) -> Self {
+        let down = |cluster: &Arc<MemberCluster>| {
+            Some((cluster.name_any(), unhealthy(cluster)?.message.clone()))
+        };
+        Self {
+            unreachable: clusters.iter().filter_map(down).collect(),
+            clocks: None,
+        }
+    }
+
+    pub fn of(
+        placement: &Placement,
+        bindings: &[Arc<Binding>],
+        clusters: &[Arc<MemberCluster>],
+    ) -> Self {
+        // Without the clusters, each clock would seem to be paused.
+        let clocks = || {
+            timeouts::of(
+                placement,
+                bindings.iter().map(Arc::as_ref),
+                clusters.iter().map(Arc::as_ref),
+            )
+        };
+        Self {
+            clocks: (!clusters.is_empty()).then(clocks),
+            ..Self::of_clusters(clusters)
+        }
+    }
+}
+
+/// A cluster's condition Healthy, unless it is True.
+pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, "Healthy").filter(|_| reachable_since(cluster).is_none())
+}
+
+/// How many clusters the status omits to limit its size.
+fn omitted(placement: &Placement) -> usize {
+    let status = placement
+        .status
+        .as_ref()
+        .filter(|_| placement.metadata.deletion_timestamp.is_none());
+    status.map_or(0, omitted_clusters)
+}
+
+/// Whether update runs roll it out.
+pub fn is_external(placement: &Placement) -> bool {
+    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
+}
+
+/// A placement, with entries for the clusters that its status omits.
+pub struct Placed {
+    placement: Arc<Placement>,
+    restored: Vec<Entry>,
+    leaving: Vec<Entry>,
+    target: Option<u64>,
+}
+
+/// The placement on one cluster.
+pub struct OnCluster<'a> {
+    pub name: &'a str,
+    pub state: State,
+    /// The version that the cluster was given; none if there is none, or the status does not say.
+    pub version: Option<u64>,
+    /// Why the cluster does not answer.
+    pub silence: Option<&'a str>,
+    pub view: view::Cluster<'a>,
+}
+
+pub struct Overview<'a> {
+    pub key: ObjectKey,
+    pub kind: &'static str,
+    pub state: Badge,
+    /// The condition that `windlass status` shows.
+    pub summary: Option<ConditionView<'a>>,
+    /// Why it is not ready.
+    pub waits_for: Option<String>,
+    pub notes: Vec<&'a str>,
+    pub policy: String,
+    pub strategy: String,
+    /// The version that all clusters are to get, if that is known.
+    pub target: Option<u64>,
+    /// By state, then by name.
+    pub clusters: Vec<OnCluster<'a>>,
+    /// How many clusters are in each state, including those without an entry.
+    pub states: BTreeMap<State, usize>,
+    /// How many clusters have each version.
+    pub versions: BTreeMap<Option<u64>, usize>,
+}
+
+impl Overview<'_> {
+    /// The cluster that most needs attention, of those that the rollout waits for.
+    pub fn blocker(&self) -> Option<&OnCluster<'_>> {
+        let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
+        matches!(
+            first.state,
+            State::Failed | State::Unreachable | State::Updating
+        )
+        .then_some(first)
+    }
+
+    pub fn total(&self) -> usize {
+        self.states.values().sum()
+    }
+
+    /// The conditions that its clusters go through.
+    pub fn stages(&self) -> Vec<Stage> {
+        let has = |on: &OnCluster<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
+        match self.clusters.iter().any(has) {
+            true => Stage::REPORT_DIFF.to_vec(),
+            false => Stage::APPLY.to_vec(),
+        }
+    }
+}
+
+/// A condition of a cluster.
+pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
+    find(entry.conditions.as_deref()?, stage.as_str())
+}
+
+/// The mark of a condition. False often only means "not yet".
+pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
+    let found = condition(entry, stage)?;
+    Some(match found.status.as_str() {
+        "True" => Badge(Tone::Good, "True"),
+        "False" if has_failed(entry, stage, found) => Badge(Tone::Bad, "False"),
+        "False" => Badge(Tone::Busy, "False"),
+        _ => Badge(Tone::Unknown, "Unknown"),
+    })
+}
+
+fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
+    let mut objects = entry.failed_placements.iter().flatten();
+    is_failure(stage, condition)
+        || has_failing_workload(entry)
+        || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
+}
+
+fn number(index: Option<&str>) -> Option<u64> {
+    index?.parse().ok()
+}
+
+impl Placed {
+    /// Without bindings, omitted clusters are only counted, and those that are no longer selected are unknown.
+    pub fn new(
+        placement: Arc<Placement>,
+        bindings: &[Arc<Binding>],
+        runs: &[Arc<UpdateRun>],
+    ) -> Self {
+        let (name, is_complete) = (placement.name_any(), view::is_reported_complete(&placement));
+        let is_deleting = placement.metadata.deletion_timestamp.is_some();
+        let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
+            is_deleting
+                || binding.metadata.deletion_timestamp.is_some()
+                || binding.spec.state == BindingState::Unscheduled
+        });
+        let mut known: HashSet<&str> = listed(&placement)
+            .iter()
+            .filter_map(|entry| entry.cluster_name.as_deref())
+            .collect();
+        let has_omissions = omitted(&placement) > 0;
+        let restored = staying
+            .into_iter()
+            .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
+        // A status about an earlier spec does not count, unless the hub says that all is done.
+        // Nor does any status while overrides roll out, because a binding does not say whether it still waits for them.
+        let may_wait = listed(&placement).iter().any(is_change_pending);
+        let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
+        let restored = restored
+            .map(|binding| entry_of(&name, binding, has_status(binding)))
+            .collect();
+        let leaving = leaving.into_iter().filter(|binding| {
+            !binding.spec.resource_snapshot_name.is_empty()
+                && known.insert(&binding.spec.target_cluster)
+        });
+        let leaving = leaving
+            .map(|binding| entry_of(&name, binding, true))
+            .collect();
+        let own = placement
+            .status
+            .as_ref()
+            .and_then(|status| number(status.observed_resource_index.as_deref()));
+        Self {
+            target: run::target(runs, own),
+            placement,
+            restored,
+            leaving,
+        }
+    }
+
+    /// By state, then by name.
+    fn clusters<'a>(&'a self, surroundings: &'a Surroundings) -> Vec<OnCluster<'a>> {
+        let on = |entry| on_cluster(entry, self.target, surroundings);
+        let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
+            state: State::Leaving,
+            ..on
+        });
+        let selected = listed(&self.placement).iter().chain(&self.restored);
+        let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
+        all.stable_sort_by_key(|on| (on.state, text::natural(on.name)));
+        all
+    }
+
+    pub fn overview<'a>(&'a self, surroundings: &'a Surroundings) -> Overview<'a> {
+        let placement = &*self.placement;
+        let clusters = self.clusters(surroundings);
+        let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        let unlisted = match (
+            view::is_reported_complete(placement),
+            placement.status.as_ref(),
+        ) {
+            (true, Some(status)) => {
+                let version = number(status.observed_resource_index.as_deref());
+                (available(version, self.target), version)
+            }
+            _ => (State::Unknown, None),
+        };
+        let unlisted = std::iter::repeat_n(
+            unlisted,
+            omitted(placement).saturating_sub(self.restored.len()),
+        );
+        for (state, version) in clusters
+            .iter()
+            .map(|on| (on.state, on.version))
+            .chain(unlisted)
+        {
+            *states.entry(state).or_default() += 1;
+            *versions.entry(version).or_default() += 1;
+        }
+        let summary = of_placement(placement);
+        let (state, waits_for) = verdict(placement);
+        let policy = placement
+            .spec
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.placement_type);
+        Overview {
+            key: ObjectKey::of(placement),
+            kind: placement.kind_text(),
+            state,
+            summary: summary.map(ConditionView::of),
+            waits_for,
+            notes: notes(placement, summary),
+            policy: format!("{:?}", policy.unwrap_or(PlacementType::PickAll)),
+            strategy: format!("{:?}", rollout_type(placement.spec.strategy.as_ref())),
+            target: self.target,
+            clusters,
+            states,
+            versions,
+        }
+    }
+}
+
+/// The state of the whole placement, and why it is not ready.
+fn verdict(placement: &Placement) -> (Badge, Option<String>) {
+    if placement.metadata.deletion_timestamp.is_some() {
+        let message = of_placement(placement).map(|condition| condition.message.clone());
+        return (Badge(Tone::Busy, "Deleting"), message);
+    }
+    let none = Default::default();
+    let status = placement.status.as_ref().unwrap_or(&none);
+    // The hub also knows versions that no cluster has yet. With --status-form=kubefleet, it writes no verdict.
+    let found = Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
+    let badge = match found.state {
+        readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
+        readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
+        readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),
+        readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {
+            State::Unreachable.badge()
+        }
+        readiness::State::Reconciling => Badge(Tone::Busy, "Reconciling"),
+    };
+    (badge, Some(found.message))
+}
+
+/// The entries in the status. During a deletion, they are from before it, and don't count.
+fn listed(placement: &Placement) -> &[Entry] {
+    match placement.metadata.deletion_timestamp {
+        Some(_) => &[],
+        None => entries(placement),
+    }
+}
+
+/// The state of a cluster on which this version is available.
+fn available(version: Option<u64>, target: Option<u64>) -> State {
+    match target.is_none() || version == target {
+        true => State::Ready,
+        false => State::Behind,
+    }
+}
+
+/// An entry from a binding, with or without its status.
+fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
+    let generation = binding.metadata.generation.unwrap_or_default();
+    let index = running::index(placement, binding, Freshness::AtGeneration(generation));
+    let status = binding
+        .status
+        .as_ref()
+        .filter(|_| has_status)
+        .cloned()
+        .unwrap_or_default();
+    Entry {
+        cluster_name: Some(binding.spec.target_cluster.clone()),
+        observed_resource_index: index.map(|index| index.to_string()),
+        conditions: status.conditions,
+        failed_placements: status.failed_placements,
+        drifted_placements: status.drifted_placements,
+        diffed_placements: status.diffed_placements,
+        leftover_placements: status.leftover_placements,
+        ..Entry::default()
+    }
+}
+
+fn on_cluster<'a>(
+    entry: &'a Entry,
+    target: Option<u64>,
+    surroundings: &'a Surroundings,
+) -> Option<OnCluster<'a>> {
+    let name = entry.cluster_name.as_deref()?;
+    let silence = surroundings.unreachable.get(name).map(String::as_str);
+    // A tenant can't read the MemberClusters.
+    let silence = silence.or_else(|| Some(&mark_of(entry)?.message));
+    let mut version = number(entry.observed_resource_index.as_deref());
+    let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
+    let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));
+    if summary.is_some_and(|(stage, c)| stage == Stage::RolloutStarted && c.status == "False")
+        && version == target
+    {
+        // In KubeFleet's form, a cluster that waits has the index that it waits for.
+        version = None;
+    }
+    let state = match summary {
+        _ if silence.is_some() => State::Unreachable,
+        _ if has_failing_workload(entry) => State::Failed,
+        None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
+        None => State::Unknown,
+        Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
+            match is_change_pending(entry) {
+                true => State::Behind,
+                false => available(version, target),
+            }
+        }
+        Some((stage, condition)) if has_failed(entry, stage, condition) => State::Failed,
+        Some((Stage::RolloutStarted, condition)) if condition.status == "False" => State::Waiting,
+        Some(_) => State::Updating,
+    };
+    Some(OnCluster {
+        name,
+        state,
+        version,
+        silence,
+        view: view::Cluster::of(entry, surroundings.clocks.as_ref()),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,215 @@
+use serde_json::json;
+
+use super::State::*;
+use super::*;
+use crate::model::testing::{cluster, conditions, entry, object, placement};
+
+const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
+
+#[test]
+fn the_state_and_version_of_a_cluster() {
+    for (index, words, health, expected) in [
+        (
+            "3",
+            "Scheduled Applied Available",
+            "Healthy",
+            (Ready, Some(3)),
+        ),
+        ("3", "Scheduled DiffReported", "Healthy", (Ready, Some(3))),
+        (
+            "2",
+            "Scheduled Applied Available",
+            "Healthy",
+            (Behind, Some(2)),
+        ),
+        (
+            "3",
+            "Scheduled Applied Available",
+            "Healthy=False",
+            (Unreachable, Some(3)),
+        ),
+        ("3", "Scheduled Applied", "Healthy", (Updating, Some(3))),
+        (
+            "3",
+            "Scheduled Applied=Unknown",
+            "Healthy",
+            (Updating, Some(3)),
+        ),
+        (
+            "3",
+            "Applied=False/ApplyInProgress",
+            "Healthy",
+            (Updating, Some(3)),
+        ),
+        (
+            "3",
+            "Applied Available=False/NotAllWorkAreAvailable",
+            "Healthy",
+            (Updating, Some(3)),
+        ),
+        (
+            "3",
+            "Applied Available=False/Timeout",
+            "Healthy",
+            (Failed, Some(3)),
+        ),
+        (
+            "2",
+            "Applied=False/NotAllWorkHaveBeenApplied",
+            "Healthy",
+            (Failed, Some(2)),
+        ),
+        ("3", "Overridden=False", "Healthy", (Failed, Some(3))),
+        (
+            "",
+            "Scheduled RolloutStarted=Unknown",
+            "Healthy",
+            (Waiting, None),
+        ),
+        (
+            "3",
+            "Scheduled RolloutStarted=False",
+            "Healthy",
+            (Waiting, None),
+        ),
+        (
+            "2",
+            "Scheduled RolloutStarted=False",
+            "Healthy",
+            (Waiting, Some(2)),
+        ),
+    ] {
+        let placed = Placed::new(
+            placement("web", "3", "", &[entry("east", index, words)]),
+            &[],
+            &[],
+        );
+        let surroundings = Surroundings::of_clusters(&[cluster("east", &json!({}), health)]);
+        let on = &placed.overview(&surroundings).clusters[0];
+        assert_eq!((on.state, on.version), expected, "{index} {words} {health}");
+    }
+}
+
+#[test]
+fn the_state_of_a_placement() {
+    let done = format!("{SCHEDULED} ClusterResourcePlacementAvailable");
+    for (words, generation, is_deleted, expected) in [
+        (format!("{done} Ready"), 1, false, "Ready"),
+        (done.clone(), 1, false, "Ready"),
+        (format!("{done} Ready"), 2, false, "Reconciling"),
+        (
+            format!("{done} Ready=False Reconciling"),
+            1,
+            false,
+            "Reconciling",
+        ),
+        (
+            format!("{SCHEDULED} Ready=False Stalled"),
+            1,
+            false,
+            "Stalled",
+        ),
+        (String::new(), 1, false, "Reconciling"),
+        (format!("{done} Ready"), 1, true, "Deleting"),
+    ] {
+        let mut changed = Arc::unwrap_or_clone(placement(
+            "web",
+            "1",
+            &words,
+            &[entry("east", "1", "Available")],
+        ));
+        changed.metadata.generation = Some(generation);
+        changed.metadata.deletion_timestamp =
+            is_deleted.then_some(windlass_api::Time(jiff::Timestamp::UNIX_EPOCH));
+        let (placed, surroundings) = (
+            Placed::new(Arc::new(changed), &[], &[]),
+            Surroundings::default(),
+        );
+        let overview = placed.overview(&surroundings);
+        assert_eq!(overview.state.1, expected, "{words} {generation}");
+        assert_eq!(overview.total(), usize::from(!is_deleted));
+    }
+}
+
+fn binding(cluster: &str, state: &str, generation: i64) -> Arc<Binding> {
+    object(json!({
+        "metadata": { "generation": generation },
+        "status": { "conditions": conditions("Applied Available"), "observedResourceSnapshotName": "web-2-snapshot" },
+        "spec": { "state": state, "resourceSnapshotName": "web-2-snapshot", "targetCluster": cluster,
+            "schedulingPolicySnapshotName": "", "clusterDecision": { "clusterName": cluster, "selected": true, "reason": "" } },
+    }))
+}
+
+#[test]
+fn a_cluster_is_shown_until_its_objects_are_removed() {
+    let bindings = [binding("a", "Bound", 1), binding("b", "Unscheduled", 2)];
+    for (deleted, expected) in [
+        (None, [("b", Leaving, Some(2)), ("a", Ready, Some(2))]),
+        (
+            Some(jiff::Timestamp::UNIX_EPOCH),
+            [("a", Leaving, Some(2)), ("b", Leaving, Some(2))],
+        ),
+    ] {
+        let mut web =
+            Arc::unwrap_or_clone(placement("web", "2", "", &[entry("a", "2", "Available")]));
+        web.metadata.deletion_timestamp = deleted.map(windlass_api::Time);
+        let (placed, surroundings) = (
+            Placed::new(Arc::new(web), &bindings, &[]),
+            Surroundings::default(),
+        );
+        let clusters = placed.overview(&surroundings).clusters;
+        assert_eq!(
+            Vec::from_iter(clusters.iter().map(|on| (on.name, on.state, on.version))),
+            expected
+        );
+    }
+}
+
+#[test]
+fn clusters_that_the_status_omits_are_counted_too() {
+    let binding = |cluster, generation| binding(cluster, "Bound", generation);
+    let bindings = [binding("a", 1), binding("b", 1), binding("c", 2)];
+    for (available, bindings, expected) in [
+        (
+            "False",
+            &bindings[..],
+            vec![(Unknown, 1), (Behind, 1), (Ready, 1)],
+        ),
+        ("False", &[], vec![(Unknown, 2), (Ready, 1)]),
+        ("True", &[], vec![(Ready, 3)]),
+    ] {
+        let words = format!("{SCHEDULED} ClusterResourcePlacementAvailable={available}");
+        let mut large = Arc::unwrap_or_clone(placement(
+            "web",
+            "3",
+            &words,
+            &[entry("a", "3", "Available")],
+        ));
+        let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
+        scheduled.message += "; 2 clusters omitted to limit the size of the status";
+        let (placed, surroundings) = (
+            Placed::new(Arc::new(large), bindings, &[]),
+            Surroundings::default(),
+        );
+        assert_eq!(
+            Vec::from_iter(placed.overview(&surroundings).states),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_cluster_with_earlier_overrides_is_behind() {
+    let held = entry("a", "2", "RolloutStarted ChangePending Available");
+    let entries = [held, entry("b", "2", "RolloutStarted Available")];
+    let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
+    let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
+    scheduled.message += "; 1 cluster omitted to limit the size of the status";
+    let placed = Placed::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
+    let surroundings = Surroundings::default();
+    let clusters = placed.overview(&surroundings).clusters;
+    assert_eq!(
+        Vec::from_iter(clusters.iter().map(|on| (on.name, on.state))),
+        [("c", Unknown), ("a", Behind), ("b", Ready)]
+    );
+}

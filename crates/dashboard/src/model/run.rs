@@ -1,0 +1,404 @@
+//! Update runs, and the questions before an action.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::run::TaskType;
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_api::text::{agree, count};
+use windlass_client::rollback::Rollback;
+use windlass_status::digest::Digest;
+use windlass_views::run::state::{ClusterState, Phase, StageState, TaskState};
+use windlass_views::run::step::{self, Step};
+use windlass_views::run::view::{self, View};
+use windlass_views::run::{has_ended, is_under_way, text};
+use windlass_views::tone::Tone;
+
+use super::Badge;
+use crate::route::Action;
+
+pub fn key(view: &View) -> ObjectKey {
+    ObjectKey::namespaced(view.namespace.as_deref().unwrap_or_default(), &view.run)
+}
+
+/// Runs that have not ended come first, then the newest.
+pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
+    let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
+    let mut all: Vec<_> = runs
+        .iter()
+        .map(|run| (created(run), view::of(run)))
+        .collect();
+    all.retain(|(_, view)| view.run.contains(search) || view.placement.contains(search));
+    all.stable_sort_by_key(|(created, view)| (view.ended, Reverse(*created)));
+    all.into_iter().map(|(_, view)| view).collect()
+}
+
+/// The version that a placement's clusters are to get. `common` is the index in its status, which an External placement
+/// has only while all clusters agree. The highest version would be wrong during a rollback.
+pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
+    let mut newest_first: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
+    newest_first.stable_sort_by_key(|run| {
+        Reverse(run.metadata.creation_timestamp.as_ref().map(|time| time.0))
+    });
+    let active = newest_first
+        .iter()
+        .find(|run| !has_ended(run) && is_under_way(run));
+    let deciding = match active {
+        Some(run) => view::of(run),
+        None if common.is_some() => return common,
+        None => newest_first
+            .into_iter()
+            .map(view::of)
+            .find(|view| view.stage > 0)?,
+    };
+    match deciding.state {
+        // Each cluster returns to the version that it had.
+        Phase::RollingBack | Phase::RolledBack | Phase::RollbackFailed => None,
+        _ => deciding.index?.parse().ok(),
+    }
+}
+
+pub struct Run {
+    /// Its stages may omit clusters; their counts don't.
+    pub view: View,
+    /// What a user can do now, with the labels of the buttons.
+    pub actions: Vec<(Action, String)>,
+    pub is_cut: bool,
+}
+
+/// The stages share a number of clusters that grows with `rows`. Those that need attention are kept.
+pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
+    let mut view = view::of(run);
+    if let Some(placement) = placement {
+        view.explain(placement);
+    }
+    let most = (3 * rows).div_ceil((view.stages.len() + view.rollback.len()).max(1));
+    let mut is_cut = false;
+    for stage in view
+        .stages
+        .iter_mut()
+        .chain(&mut view.rollback)
+        .filter(|stage| stage.clusters.len() > most)
+    {
+        stage
+            .clusters
+            .stable_sort_by_key(|cluster| cluster.state.rank());
+        stage.clusters.truncate(most);
+        is_cut = true;
+    }
+    let approve = |(stage, request): (&str, &str)| {
+        (
+            Action::Approve(request.to_owned()),
+            format!("Approve {stage}"),
+        )
+    };
+    let mut actions: Vec<_> = approvals(&view).into_iter().map(approve).collect();
+    if matches!(step::resuming(run), Ok(Step::To(_))) {
+        actions.push((Action::Resume, resume_word(&view).to_owned()));
+    }
+    if matches!(step::stopping(run), Ok(Step::To(_))) {
+        actions.push((Action::Stop, "Stop".to_owned()));
+    }
+    if view.stage > 0 {
+        actions.push((Action::Rollback, "Roll back".to_owned()));
+    }
+    Run {
+        view,
+        actions,
+        is_cut,
+    }
+}
+
+/// The stage and the request of each approval that a user can give.
+pub fn approvals(view: &View) -> Vec<(&str, &str)> {
+    match view.ended || view.state == Phase::Deleting {
+        true => Vec::new(),
+        false => view::pending_approvals(view),
+    }
+}
+
+const fn resume_word(view: &View) -> &'static str {
+    if view.stage == 0 { "Start" } else { "Resume" }
+}
+
+pub const fn phase(phase: Phase) -> Badge {
+    use Phase::*;
+    let tone = match phase {
+        Succeeded => Tone::Good,
+        InitializationFailed | Stuck | Failed | RolledBack | RollbackFailed => Tone::Bad,
+        Initializing | Starting | Running | Stopping | RollingBack | Deleting => Tone::Busy,
+        Pending | Initialized | Waiting | Stopped | Superseded => Tone::Waiting,
+    };
+    Badge(tone, phase.text())
+}
+
+pub const fn stage(state: StageState) -> Badge {
+    let tone = match state {
+        StageState::Done | StageState::Empty => Tone::Good,
+        StageState::Failed => Tone::Bad,
+        StageState::Updating | StageState::Stopping => Tone::Busy,
+        StageState::Pending | StageState::Waiting | StageState::Stopped => Tone::Waiting,
+    };
+    Badge(tone, text::state(state))
+}
+
+pub const fn cluster(state: ClusterState) -> Badge {
+    let tone = match state {
+        ClusterState::Updated | ClusterState::Removed | ClusterState::Back => Tone::Good,
+        ClusterState::Failed => Tone::Bad,
+        ClusterState::Updating | ClusterState::Removing | ClusterState::GoingBack => Tone::Busy,
+        ClusterState::Pending => Tone::Waiting,
+        ClusterState::Skipped => Tone::Unknown,
+    };
+    Badge(tone, state.text())
+}
+
+pub const fn task(type_: TaskType, state: TaskState) -> Badge {
+    match (type_, state) {
+        (TaskType::Approval, TaskState::Pending) => Badge(Tone::Waiting, "Approval"),
+        (TaskType::Approval, TaskState::Waiting) => Badge(Tone::Busy, "Waits for approval"),
+        (TaskType::Approval, TaskState::Done) => Badge(Tone::Good, "Approved"),
+        (TaskType::TimedWait, TaskState::Pending) => Badge(Tone::Waiting, "Wait"),
+        (TaskType::TimedWait, TaskState::Waiting) => Badge(Tone::Busy, "Waits"),
+        (TaskType::TimedWait, TaskState::Done) => Badge(Tone::Good, "Waited"),
+    }
+}
+
+/// What a user confirms.
+#[derive(Debug)]
+pub struct Question {
+    pub title: String,
+    pub effects: Vec<String>,
+    pub button: &'static str,
+    /// What must not change before the user confirms: the run's UID, the runs that would end, and the overrides
+    /// that come back.
+    terms: Vec<String>,
+}
+
+impl Question {
+    fn new(run: &UpdateRun, button: &'static str, what: &str, effects: Vec<String>) -> Self {
+        Self {
+            title: format!("{button} {what}?"),
+            effects,
+            button,
+            terms: Vec::from_iter(run.metadata.uid.clone()),
+        }
+    }
+
+    /// None if the run does not wait for this request.
+    pub fn approve(run: &UpdateRun, view: &View, request: &str) -> Option<Self> {
+        let (name, _) = approvals(view)
+            .into_iter()
+            .find(|(_, pending)| *pending == request)?;
+        let stage = view.stages.iter().find(|stage| stage.name == name)?;
+        let task = stage
+            .tasks
+            .iter()
+            .find(|task| task.approval_request.as_deref() == Some(request))?;
+        let version = view.index.as_deref().unwrap_or("-");
+        let mut effects = vec![match task.when {
+            "before" => format!(
+                "{} {} version {version} of {}.",
+                count(stage.counts.total, "cluster"),
+                agree(stage.counts.total, "gets", "get"),
+                view.placement
+            ),
+            _ => format!(
+                "The run continues past this stage with version {version} of {}.",
+                view.placement
+            ),
+        }];
+        effects.extend(
+            (view.state == Phase::Stopped)
+                .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),
+        );
+        effects.push("You can't withdraw an approval.".to_owned());
+        Some(Self::new(
+            run,
+            "Approve",
+            &format!("stage {name} of {}", key(view)),
+            effects,
+        ))
+    }
+
+    pub fn stop(run: &UpdateRun) -> Self {
+        let effect = "The run starts no more clusters, and waits for those in progress. You can resume it later.";
+        Self::new(
+            run,
+            "Stop",
+            &ObjectKey::of(run).to_string(),
+            vec![effect.to_owned()],
+        )
+    }
+
+    /// `others` are the runs that end if this one takes over.
+    pub fn resume(run: &UpdateRun, others: &[String]) -> Self {
+        let effect = format!(
+            "The run updates the remaining clusters of {}.",
+            run.spec.placement_name
+        );
+        let button = resume_word(&view::of(run));
+        Self::new(run, button, &ObjectKey::of(run).to_string(), vec![effect]).ending(others)
+    }
+
+    pub fn rollback(run: &UpdateRun, plan: &Rollback) -> Self {
+        let spec = &plan.run.spec;
+        let way = match &plan.undoes {
+            Some(undone) => format!(
+                "back to the overrides that version {} had before run {undone}",
+                plan.to
+            ),
+            None => format!("from version {} to version {}", plan.from, plan.to),
+        };
+        let mut effects = vec![format!(
+            "A new run takes the clusters {way}, with the stages and approvals of strategy {}.",
+            spec.staged_rollout_strategy_name
+        )];
+        effects.extend(plan.warning.iter().map(|warning| format!("{warning}.")));
+        let what = format!("{} to version {}", spec.placement_name, plan.to);
+        let mut question = Self::new(run, "Roll back", &what, effects).ending(&plan.ends);
+        question
+            .terms
+            .extend(plan.undoes.iter().chain(&plan.warning).cloned());
+        question
+    }
+
+    fn ending(mut self, runs: &[String]) -> Self {
+        self.effects.extend(
+            runs.iter()
+                .map(|run| format!("Run {run} is in progress, and ends.")),
+        );
+        self.terms.extend_from_slice(runs);
+        self
+    }
+
+    /// Identifies the action and its terms. Other effects may change while the run moves.
+    pub fn digest(&self) -> String {
+        Digest::of_bytes(format!("{:?} {}", self.terms, self.title).as_bytes()).to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::testing::{conditions, object};
+
+    fn run(state: &str, words: &str, stage: &str, task: &str) -> Arc<UpdateRun> {
+        let cluster = |name: usize| json!({ "clusterName": name.to_string(), "conditions": conditions(if name == 7 { "Started" } else { "" }) });
+        object(json!({
+            "metadata": { "name": "r", "generation": 1 },
+            "spec": { "placementName": "web", "stagedRolloutStrategyName": "s", "state": state },
+            "status": { "conditions": conditions(words), "stagesStatus": [{
+                "stageName": "prod", "conditions": conditions(stage), "clusters": Vec::from_iter((0..10).map(cluster)),
+                "beforeStageTaskStatus": [{ "type": "Approval", "approvalRequestName": "q", "conditions": conditions(task) }],
+            }] },
+        }))
+    }
+
+    #[test]
+    fn only_possible_actions_are_offered() {
+        let asked = "ApprovalRequestCreated";
+        for (state, words, stage, task, expected) in [
+            ("Initialize", "Initialized", "", "", "Start"),
+            ("Run", "Progressing", "Progressing", "", "Stop, Roll back"),
+            (
+                "Run",
+                "Progressing=False/UpdateRunWaiting",
+                "Progressing",
+                asked,
+                "Approve prod, Stop, Roll back",
+            ),
+            (
+                "Stop",
+                "Progressing=False/UpdateRunStopped",
+                "Progressing",
+                "",
+                "Resume, Roll back",
+            ),
+            ("Run", "Succeeded=False", "Progressing", asked, "Roll back"),
+            ("Run", "Initialized=False", "", "", ""),
+        ] {
+            let actions = of(&run(state, words, stage, task), None, 40).actions;
+            let labels: Vec<String> = actions.into_iter().map(|(_, label)| label).collect();
+            assert_eq!(labels.join(", "), expected, "{state} {words}");
+        }
+    }
+
+    #[test]
+    fn the_target_is_the_version_of_the_run_that_decides() {
+        let to = |index: &str, second: i64, words: &str| {
+            let mut run = Arc::unwrap_or_clone(run("Run", words, "Progressing", ""));
+            run.spec.resource_snapshot_index = Some(index.into());
+            run.metadata.creation_timestamp = Some(windlass_api::Time(
+                jiff::Timestamp::from_second(second).unwrap(),
+            ));
+            Arc::new(run)
+        };
+        for (runs, common, expected) in [
+            (vec![], Some(3), Some(3)),
+            (vec![], None, None),
+            (vec![to("2", 1, "Progressing")], Some(1), Some(2)),
+            (
+                vec![to("2", 1, "Succeeded"), to("1", 2, "Progressing")],
+                None,
+                Some(1),
+            ),
+            (
+                vec![to("2", 1, "Progressing"), to("1", 2, "Succeeded")],
+                None,
+                Some(2),
+            ),
+            (
+                vec![to("1", 1, "Succeeded"), to("2", 2, "Succeeded=False")],
+                None,
+                Some(2),
+            ),
+            (vec![to("2", 1, "Succeeded=False")], Some(1), Some(1)),
+            (
+                vec![to("2", 1, "Progressing RolledBack=Unknown")],
+                None,
+                None,
+            ),
+        ] {
+            assert_eq!(target(&runs, common), expected, "{runs:?}");
+        }
+    }
+
+    #[test]
+    fn a_long_stage_keeps_the_clusters_that_move() {
+        let shown = of(&run("Run", "Progressing", "Progressing", ""), None, 1);
+        let stage = &shown.view.stages[0];
+        let names: Vec<&str> = stage
+            .clusters
+            .iter()
+            .map(|cluster| &*cluster.name)
+            .collect();
+        assert_eq!(
+            (names, stage.counts.total, shown.is_cut),
+            (vec!["7", "0", "1"], 10, true)
+        );
+    }
+
+    #[test]
+    fn a_confirmation_is_for_one_run_and_one_request() {
+        let first = run(
+            "Run",
+            "Progressing",
+            "Progressing",
+            "ApprovalRequestCreated",
+        );
+        let mut second = (*first).clone();
+        second.metadata.uid = Some("another".into());
+        let digest = |run: &UpdateRun, request| {
+            Question::approve(run, &view::of(run), request).map(|asked| asked.digest())
+        };
+        assert_ne!(digest(&first, "q").unwrap(), digest(&second, "q").unwrap());
+        assert_eq!(digest(&first, "other"), None);
+        let resume = |others: &[String]| Question::resume(&first, others).digest();
+        assert_ne!(resume(&[]), resume(&["newer".into()]));
+    }
+}

@@ -1,0 +1,114 @@
+//! Why each cluster was chosen or not.
+//!
+//! The hub records its decision for the chosen clusters and for 20 others. For the rest, this runs the hub's scheduler
+//! on the same objects.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use kube::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::snapshot::ClusterDecision;
+use windlass_api::{labels, text};
+use windlass_hub::preview::with_assumed_heartbeats;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::schedule_on;
+
+pub struct Scheduling {
+    /// How many clusters the policy has found.
+    pub message: Option<String>,
+    /// Chosen clusters first, then by score and name.
+    pub decisions: Vec<ClusterDecision>,
+}
+
+/// The picture needs the clusters, the bindings and the policy snapshots.
+pub fn of(mut picture: Picture, search: &str) -> Scheduling {
+    let latest = picture.policies.iter().max_by_key(|policy| {
+        policy
+            .labels()
+            .get(labels::POLICY_INDEX)
+            .and_then(|index| index.parse::<u64>().ok())
+    });
+    let (name, status) = latest
+        .map(|policy| (policy.name_any(), policy.status.clone()))
+        .unwrap_or_default();
+    let status = status.unwrap_or_default();
+    picture.clusters = with_assumed_heartbeats(&picture.clusters, picture.now);
+    // Only the hub's own records make a cluster count as chosen.
+    let computed = schedule_on(&picture, &name).unselected;
+    let bindings = picture.bindings.iter().filter(|binding| {
+        binding.metadata.deletion_timestamp.is_none()
+            && binding.spec.state != BindingState::Unscheduled
+    });
+    let bound = bindings.map(|binding| binding.spec.cluster_decision.clone());
+    let all = computed
+        .into_iter()
+        .chain(bound)
+        .chain(status.cluster_decisions.unwrap_or_default());
+    let matching = all.filter(|decision| decision.cluster_name.contains(search));
+    let by_name: BTreeMap<_, _> = matching
+        .map(|decision| (decision.cluster_name.clone(), decision))
+        .collect_map();
+    let mut decisions: Vec<ClusterDecision> = by_name.into_values().collect();
+    decisions.stable_sort_by_key(|decision| {
+        let score = decision
+            .cluster_score
+            .map(|score| (score.topology_spread_score, score.affinity_score));
+        (
+            Reverse((decision.selected, score)),
+            text::natural(&decision.cluster_name),
+        )
+    });
+    let scheduled = status.conditions.unwrap_or_default().into_iter().next();
+    Scheduling {
+        message: scheduled.map(|condition| condition.message),
+        decisions,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::testing::{cluster, object};
+
+    #[test]
+    fn clusters_without_a_recorded_decision_get_the_schedulers_reason() {
+        let required = json!({ "clusterSelectorTerms": [{ "labelSelector": { "matchLabels": { "env": "prod" } } }] });
+        let placement = object(
+            json!({ "metadata": { "name": "web" }, "spec": { "resourceSelectors": [], "policy": {
+            "affinity": { "clusterAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": required } } } } }),
+        );
+        let mut picture = Picture::of(placement, "2026-01-01T00:00:00Z".parse().unwrap());
+        picture.clusters = [
+            ("a", "dev"),
+            ("b", "dev"),
+            ("c", "prod"),
+            ("undecided", "prod"),
+        ]
+        .map(|(name, env)| cluster(name, &json!({ "env": env }), "Joined Healthy"))
+        .to_vec();
+        picture.policies = vec![object(json!({
+            "metadata": { "name": "web-0" }, "spec": { "policyHash": "" },
+            "status": { "observedCRPGeneration": 1, "targetClusters": [
+                { "clusterName": "c", "selected": true, "reason": "picked" },
+                { "clusterName": "a", "selected": false, "reason": "recorded" },
+            ] },
+        }))];
+        let decisions = of(picture, "").decisions;
+        let found: Vec<_> = decisions
+            .iter()
+            .map(|of| (&*of.cluster_name, of.selected, &*of.reason))
+            .collect();
+        assert_eq!(
+            found[..2],
+            [("c", true, "picked"), ("a", false, "recorded")]
+        );
+        assert!(
+            matches!(found[2..], [("b", false, why)] if why.contains("affinity")),
+            "{found:?}"
+        );
+    }
+}

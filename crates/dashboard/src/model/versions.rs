@@ -1,0 +1,160 @@
+//! The versions of a placement, and the differences between two of them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde_json::Value;
+use similar::TextDiff;
+use windlass_api::text;
+use windlass_plan::snapshots::Groups;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_views::manifest::versions;
+
+use super::placement::Overview;
+
+/// Bytes of one manifest or diff on a page.
+pub const LONGEST_TEXT: usize = 256 * 1024;
+/// Bytes of all diffs on a page. Further objects are only named.
+const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct Version {
+    pub index: u64,
+    pub created: Option<Timestamp>,
+    /// How many clusters have it.
+    pub clusters: usize,
+    /// The version before it that still exists.
+    pub previous: Option<u64>,
+}
+
+/// The newest version comes first.
+pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<Version> {
+    let mut previous = None;
+    let complete = groups.iter().filter(|(_, group)| group.is_complete());
+    let mut all: Vec<Version> = complete
+        .map(|(index, group)| Version {
+            index: *index,
+            created: group
+                .master
+                .as_ref()
+                .and_then(|master| Some(master.metadata.creation_timestamp.as_ref()?.0)),
+            clusters: overview
+                .versions
+                .get(&Some(*index))
+                .copied()
+                .unwrap_or_default(),
+            previous: previous.replace(*index),
+        })
+        .collect();
+    all.reverse();
+    all
+}
+
+/// An object that differs between two versions.
+pub struct Change {
+    pub id: ManifestId,
+    pub what: &'static str,
+    /// None if the page is full.
+    pub diff: Option<String>,
+}
+
+pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Change> {
+    let mut pairs: BTreeMap<ManifestId, [Option<&Manifest>; 2]> = BTreeMap::new();
+    for (side, manifests) in [before, after].into_iter().enumerate() {
+        for manifest in manifests {
+            pairs.entry(manifest.id.any_version()).or_default()[side] = Some(manifest);
+        }
+    }
+    let mut size = 0;
+    let change = |pair: [Option<&Manifest>; 2]| {
+        let (id, what) = match pair {
+            [Some(old), Some(new)] if old.object != new.object => (&new.id, "changed"),
+            [None, Some(new)] => (&new.id, "added"),
+            [Some(old), None] => (&old.id, "removed"),
+            _ => return None,
+        };
+        // Each side has its own identifier, because the API version may have changed.
+        let [old, new] =
+            pair.map(|side| side.map_or((id, &Value::Null), |side| (&side.id, &side.object)));
+        let diff = (size < LONGEST_PAGE).then(|| {
+            let ([before, _], [_, after]) =
+                (versions(old.0, old.1, new.1), versions(new.0, old.1, new.1));
+            unified(&before, &after)
+        });
+        size += diff.as_ref().map_or(0, String::len);
+        Some(Change {
+            id: id.clone(),
+            what,
+            diff,
+        })
+    };
+    pairs.into_values().filter_map(change).collect()
+}
+
+/// A unified diff without file names.
+pub fn unified(before: &str, after: &str) -> String {
+    // After this time, the diff is still correct, but longer than necessary.
+    let diff = TextDiff::configure()
+        .timeout(Duration::from_millis(200))
+        .diff_lines(before, after);
+    let mut diff = diff.unified_diff().to_string();
+    text::cut_counted(&mut diff, LONGEST_TEXT);
+    diff
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn manifest(kind: &str, name: &str, value: &str) -> Value {
+        json!({ "apiVersion": "v1", "kind": kind, "metadata": { "name": name }, "data": { "key": value } })
+    }
+
+    #[test]
+    fn a_diff_shows_what_changes_but_no_value_of_a_secret() {
+        let list = |value| json!({ "apiVersion": "v1", "kind": "List", "metadata": { "name": "l" }, "items": [manifest("Secret", "s", value)] });
+        let map = |value| manifest("ConfigMap", "a", value);
+        let secret = |value| manifest("Secret", "s", value);
+        for (before, after, expected) in [
+            (Some(map("x")), Some(map("x")), None),
+            (
+                Some(map("x")),
+                Some(map("w")),
+                Some(("changed", "-  key: x\n+  key: w\n")),
+            ),
+            (None, Some(map("x")), Some(("added", "+  key: x\n"))),
+            (
+                Some(secret("hunter2")),
+                None,
+                Some(("removed", "-  key: '***'\n")),
+            ),
+            (
+                Some(secret("hunter2")),
+                Some(secret("hunter3")),
+                Some(("changed", "+  key: '*** (after)'\n")),
+            ),
+            (
+                Some(list("hunter2")),
+                Some(list("hunter3")),
+                Some(("changed", "+- '*** (after)'\n")),
+            ),
+        ] {
+            let [before, after] = [before, after]
+                .map(|side| Vec::from_iter(side.map(Manifest::of_snapshot).map(Arc::new)));
+            let found = changes(&before, &after)
+                .pop()
+                .map(|change| (change.what, change.diff.unwrap()));
+            assert_eq!(
+                found.as_ref().map(|found| found.0),
+                expected.map(|expected| expected.0)
+            );
+            for ((_, diff), (_, lines)) in found.into_iter().zip(expected) {
+                assert!(diff.contains(lines) && !diff.contains("hunter"), "{diff}");
+            }
+        }
+    }
+}

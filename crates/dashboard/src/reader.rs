@@ -1,0 +1,414 @@
+//! What one viewer can read of the shared feeds.
+//!
+//! Before a page gets a feed, the API server must answer a list of the same objects with the viewer's own
+//! credentials. An open page repeats that check before it shows a change, at most once a minute.
+
+use std::any::Any;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::select_all;
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::Event;
+use kube::api::ListParams;
+use kube::core::Request;
+use kube::{Api, Client};
+use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{ObjectKey, backoff};
+use windlass_client::lease;
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Cache};
+use windlass_hub::FIELD_MANAGER;
+use windlass_hub::caches::scoped::{Scoped, api_in};
+
+use crate::delta::hash;
+use crate::feed::{AnyCache, BY_PARENT, Collection, Feeds, Source, Subscription, Watched};
+use crate::model::notice::{Notice, Problem, cause};
+use crate::viewer::{Credentials, Viewer};
+
+/// How long a permission counts after the API server has confirmed it.
+const CONFIRMED_FOR: Duration = Duration::from_secs(60);
+/// How long a page waits for first lists. After that, it shows that it is loading.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The same for a list that only adds details to a page.
+const BRIEFLY: Duration = Duration::from_millis(300);
+/// The pause before a failed check is repeated. It doubles with each refusal.
+const RETRY: Duration = Duration::from_secs(2);
+/// How often a refused check is repeated. An API server that has just started refuses all users until it has read its
+/// roles. The repeats end, so that the pages of users with few permissions don't poll.
+const REPEATS: u32 = 6;
+/// How many unreadable objects of a kind get a notice of their own. One more notice names the others.
+const EXPLAINED: usize = 5;
+
+type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
+
+/// The reads of one request.
+pub struct Reader {
+    pub viewer: Arc<Viewer>,
+    feeds: Arc<Feeds>,
+    checks: HashMap<Source, Check>,
+    pass: Pass,
+}
+
+struct Check {
+    at: Instant,
+    result: Result<Subscription, ApiError>,
+    /// The feed's version that the page has last read.
+    shown: u64,
+    /// How many checks in a row the API server has refused.
+    refusals: u32,
+}
+
+/// What was read for one version of a page.
+struct Pass {
+    until: Instant,
+    /// The version of each feed.
+    versions: Vec<u64>,
+    notices: Vec<Notice>,
+    wake_at: Option<Instant>,
+}
+
+impl Pass {
+    fn new() -> Self {
+        Self {
+            until: clock::monotonic() + PATIENCE,
+            versions: Vec::new(),
+            notices: Vec::new(),
+            wake_at: None,
+        }
+    }
+
+    fn note(&mut self, notice: Notice) {
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
+    }
+
+    fn wake_at(&mut self, at: Instant) {
+        self.wake_at = Some(self.wake_at.map_or(at, |known| known.min(at)));
+    }
+}
+
+impl Reader {
+    pub fn new(feeds: Arc<Feeds>, viewer: Arc<Viewer>) -> Self {
+        Self {
+            viewer,
+            feeds,
+            checks: HashMap::new(),
+            pass: Pass::new(),
+        }
+    }
+
+    /// Starts to read for a new version of the page.
+    pub async fn begin(&mut self) {
+        for subscription in self.checks.values_mut().flat_map(|check| &mut check.result) {
+            subscription.version.mark_unchanged();
+        }
+        self.pass = Pass::new();
+        self.check_hub().await;
+        // The hub renews its lease all the time, and no page has to be drawn for that.
+        self.pass.versions.clear();
+    }
+
+    /// Identifies the feeds that were read since [`Self::begin`], and their content.
+    pub fn version(&self) -> u64 {
+        hash(&self.pass.versions)
+    }
+
+    pub fn notices(&self) -> &[Notice] {
+        &self.pass.notices
+    }
+
+    /// Whether the API server no longer accepts the viewer's token.
+    pub fn is_signed_out(&self) -> bool {
+        let mut results = self.checks.values().map(|check| &check.result);
+        self.viewer.credentials != Credentials::Kubeconfig
+            && results.any(|result| matches!(result, Err(ApiError::Unauthorized(_))))
+    }
+
+    /// Waits until the page may be different.
+    pub async fn changed(&mut self) {
+        let subscriptions = self.checks.values_mut().flat_map(|check| &mut check.result);
+        let mut waits: Vec<_> = subscriptions
+            .map(|of| of.version.changed().map(drop).boxed())
+            .collect();
+        waits.push(match self.pass.wake_at {
+            Some(at) => clock::sleep_until(at).boxed(),
+            None => std::future::pending().boxed(),
+        });
+        select_all(waits).await;
+    }
+
+    /// For what a page can do without. The page then says that `missing` is not shown, and why.
+    pub fn optional<T>(&mut self, missing: &'static str, result: Result<T, Problem>) -> Option<T> {
+        let notice = |problem| self.pass.note(Notice::Missing(missing, problem));
+        result.map_err(notice).ok()
+    }
+
+    /// [`Self::scoped`] for a kind whose first list may take long, and that the page can add later.
+    pub async fn briefly<K: Watched + Scoped>(
+        &mut self,
+        namespace: &str,
+    ) -> Result<Cache<K>, Problem> {
+        let until = self.pass.until;
+        self.pass.until = until.min(clock::monotonic() + BRIEFLY);
+        let cache = self.scoped(namespace).await;
+        self.pass.until = until;
+        cache
+    }
+
+    /// All objects of a cluster-scoped kind.
+    pub async fn all<K: Watched<DynamicType = ()>>(&mut self) -> Result<Cache<K>, Problem> {
+        self.watch(&Api::all, None).await
+    }
+
+    /// The cluster-scoped kind, or for a namespace, the namespaced kind. The cache may also contain other namespaces.
+    pub async fn scoped<K: Watched + Scoped>(
+        &mut self,
+        namespace: &str,
+    ) -> Result<Cache<K>, Problem> {
+        match namespace {
+            "" => self.watch(&|client| api_in(client, ""), None).await,
+            namespace => self.namespaced(Some(namespace)).await,
+        }
+    }
+
+    /// The namespaced kind in all namespaces, or if the viewer can't read that, in this one.
+    pub async fn namespaced<K: Watched + Scoped>(
+        &mut self,
+        namespace: Option<&str>,
+    ) -> Result<Cache<K>, Problem> {
+        let everywhere = |client| Api::all_with(client, &Scope::Namespaced);
+        match (self.watch(&everywhere, None).await, namespace) {
+            (Err(Problem::Forbidden { .. }), Some(namespace)) => {
+                self.watch(&|client| api_in(client, namespace), None).await
+            }
+            (result, _) => result,
+        }
+    }
+
+    /// The objects of a kind that belong to a placement.
+    pub async fn owned<K: Watched + Scoped>(
+        &mut self,
+        placement: &ObjectKey,
+    ) -> Result<Vec<Arc<K>>, Problem> {
+        let cache = self.scoped::<K>(&placement.namespace).await?;
+        Ok(cache.by_index(BY_PARENT, &placement.to_string()))
+    }
+
+    /// The events about a placement.
+    pub async fn events(&mut self, placement: &ObjectKey) -> Result<Vec<Arc<Event>>, Problem> {
+        let kind = Placement::default()
+            .within(&placement.namespace)
+            .kind_text();
+        let fields = || Some(format!("involvedObject.kind={kind}"));
+        let cache = match self.watch(&Api::all, fields()).await {
+            Err(Problem::Forbidden { .. }) => {
+                let own =
+                    Some(placement.namespace.as_str()).filter(|namespace| !namespace.is_empty());
+                let api = |client| Api::namespaced(client, own.unwrap_or("default"));
+                self.watch(&api, fields()).await?
+            }
+            result => result?,
+        };
+        Ok(cache.by_index(BY_PARENT, &placement.to_string()))
+    }
+
+    /// Without a hub, statuses are about the past. Nothing is known if the viewer can't read the lease.
+    async fn check_hub(&mut self) {
+        let api: ApiFor<Lease> = &|client| Api::namespaced(client, HUB_NAMESPACE);
+        let fields = Some(format!("metadata.name={FIELD_MANAGER}"));
+        let source = self.source(&api, fields.clone());
+        if let Some(check) = self
+            .checks
+            .get_mut(&source)
+            .filter(|check| check.result.is_ok())
+        {
+            // Checking again for each renewal would make idle pages poll, and pages only show that renewals stop.
+            check.at = clock::monotonic();
+        }
+        let Ok(cache) = self.watch(api, fields).await else {
+            return;
+        };
+        let lease = cache.get(&ObjectKey::namespaced(HUB_NAMESPACE, FIELD_MANAGER));
+        let Some(lease) = lease.filter(|_| cache.failure().is_none()) else {
+            return;
+        };
+        let now = clock::now();
+        if let Some(since) = lease::stopped(&lease, now) {
+            self.pass.notices.push(Notice::NoHub(since));
+        } else if let Some(overdue) = lease::overdue(&lease) {
+            let left = now.duration_until(overdue).unsigned_abs();
+            let pause = left.min(CONFIRMED_FOR) + Duration::from_secs(1);
+            self.pass.wake_at(clock::monotonic() + pause);
+        }
+    }
+
+    fn source(&self, collection: &dyn Collection, fields: Option<String>) -> Source {
+        let url = collection.url(self.viewer.client.clone());
+        Source { url, fields }
+    }
+
+    async fn watch<K: Watched>(
+        &mut self,
+        api: ApiFor<'_, K>,
+        fields: Option<String>,
+    ) -> Result<Cache<K>, Problem> {
+        let source = self.source(&api, fields);
+        let cache = self.watch_any(&source, &api).await?;
+        // One URL always has the same type.
+        let cache = <dyn Any>::downcast_ref(&*cache).cloned();
+        cache.ok_or_else(|| Problem::Loading(source.resource()))
+    }
+
+    async fn watch_any(
+        &mut self,
+        source: &Source,
+        collection: &dyn Collection,
+    ) -> Result<Arc<dyn AnyCache>, Problem> {
+        let resource = source.resource();
+        let mut check = match self.checks.remove(source) {
+            Some(check) if !check.is_due() => check,
+            previous => self.check(source, collection, previous).await,
+        };
+        let result = match &check.result {
+            Ok(subscription) => {
+                // Before the content, so that the content is never older than its version.
+                check.shown = *subscription.version.borrow();
+                self.pass.versions.push(check.shown);
+                let listed = self.listed(&*subscription.cache, resource).await;
+                listed.map(|()| Arc::clone(&subscription.cache))
+            }
+            Err(error) => {
+                if let Some(at) = check.retry_at() {
+                    self.pass.wake_at(at);
+                }
+                Err(Problem::of(resource, error))
+            }
+        };
+        self.pass.versions.push(hash(result.as_ref().err()));
+        self.checks.insert(source.clone(), check);
+        result
+    }
+
+    async fn check(
+        &self,
+        source: &Source,
+        collection: &dyn Collection,
+        previous: Option<Check>,
+    ) -> Check {
+        let works = self.feeds.works(source);
+        // With a kubeconfig there is only one user, so the watch itself proves the permission.
+        let answer = match self.viewer.credentials {
+            Credentials::Kubeconfig if works => Ok(()),
+            _ => list_one(&self.viewer.client, source).await,
+        };
+        let refusals = match &answer {
+            Err(error) if !error.is_outage() => {
+                previous.as_ref().map_or(0, |check| check.refusals) + 1
+            }
+            _ => 0,
+        };
+        let result = match (answer, previous.and_then(|check| check.result.ok())) {
+            (Ok(()), Some(subscription)) => Ok(subscription),
+            (Ok(()), None) => Ok(self.feeds.subscribe(source, collection, &self.viewer)),
+            // During an outage, the page keeps what it has. The check is due again with the next change.
+            (Err(error), Some(subscription)) if error.is_transient() && !works => {
+                let at = clock::monotonic();
+                return Check {
+                    at: at.checked_sub(CONFIRMED_FOR).unwrap_or(at),
+                    result: Ok(subscription),
+                    shown: 0,
+                    refusals,
+                };
+            }
+            (Err(error), _) => Err(error),
+        };
+        Check {
+            at: clock::monotonic(),
+            result,
+            shown: 0,
+            refusals,
+        }
+    }
+
+    /// Waits until the cache is complete. An incomplete one would show existing objects as missing.
+    async fn listed(&mut self, cache: &dyn AnyCache, resource: String) -> Result<(), Problem> {
+        tokio::select! {
+            biased;
+            () = cache.wait_synced() => {}
+            () = cache.wait_failing(true) => {}
+            () = clock::sleep_until(self.pass.until) => {}
+        }
+        let failure = cache.failure();
+        if !cache.is_synced() {
+            return Err(match failure {
+                Some(error) => Problem::of(resource, &error),
+                None => Problem::Loading(resource),
+            });
+        }
+        let notices = &mut self.pass.notices;
+        let is_reported = notices
+            .iter()
+            .any(|notice| matches!(notice, Notice::Stale(_)));
+        if let Some(error) = failure.filter(|_| !is_reported) {
+            notices.push(Notice::Stale(format!(
+                "Watching {resource} failed: {}",
+                cause(&error)
+            )));
+        }
+        let unreadable = cache.unreadable();
+        let (explained, others) = unreadable.split_at(unreadable.len().min(EXPLAINED));
+        for object in explained {
+            let why = format!("{resource} {}: {}", object.key, object.error);
+            self.pass.note(Notice::Unreadable(why));
+        }
+        if !others.is_empty() {
+            let names: Vec<String> = others.iter().map(|object| object.key.to_string()).collect();
+            self.pass.note(Notice::Unreadable(format!(
+                "{resource} {}",
+                names.join(", ")
+            )));
+        }
+        Ok(())
+    }
+}
+
+impl Check {
+    fn is_due(&self) -> bool {
+        let now = clock::monotonic();
+        match &self.result {
+            Ok(subscription) => {
+                now >= self.at + CONFIRMED_FOR && *subscription.version.borrow() != self.shown
+            }
+            Err(_) => self.retry_at().is_some_and(|at| now >= at),
+        }
+    }
+
+    /// When to repeat this check if it has failed.
+    fn retry_at(&self) -> Option<Instant> {
+        let pause = backoff::delay(RETRY, self.refusals.saturating_sub(1), Duration::MAX);
+        (self.refusals <= REPEATS).then(|| self.at + pause)
+    }
+}
+
+/// The cheapest request that needs the same permission as the feed's list.
+async fn list_one(client: &Client, source: &Source) -> Result<(), ApiError> {
+    let params = ListParams {
+        field_selector: source.fields.clone(),
+        ..ListParams::default().limit(1)
+    };
+    let request = Request::new(&source.url).list_metadata(&params);
+    let request = request.map_err(|error| ApiError::Rejected(error.to_string()))?;
+    client
+        .request_text(request)
+        .await
+        .map(drop)
+        .map_err(ApiError::from_kube)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,378 @@
+//! The URLs of the pages. A URL contains everything that its page shows, so users can share it.
+
+use std::fmt;
+
+use url::form_urlencoded::{self, Serializer};
+use windlass_api::ObjectKey;
+use windlass_api::names::is_object_name;
+use windlass_render::manifest::ManifestId;
+
+/// Rows of a long table in the first view. The page asks for more when the user scrolls.
+const FIRST_ROWS: usize = 25;
+const MOST_ROWS: usize = 10_000;
+
+/// A page and its parameters.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Route {
+    pub page: Page,
+    /// Of the named object, or the filter of a list. Empty: cluster-scoped, or all namespaces.
+    pub namespace: String,
+    /// Only rows whose name contains this text.
+    pub search: String,
+    /// Only clusters that this label selector matches.
+    pub selector: String,
+    pub sort: Sort,
+    pub rows: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Page {
+    Fleet,
+    Cluster(String),
+    Placements,
+    Placement(String, Tab),
+    Runs,
+    Run(String),
+    /// Asks whether to do something to a run.
+    Confirm(String, Action),
+    /// The form, with the manifest of this placement if there is a name.
+    Preview(Option<String>),
+    Addons,
+}
+
+/// A page about one placement.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Tab {
+    Clusters,
+    Scheduling,
+    Versions,
+    Events,
+    Diff {
+        from: u64,
+        to: u64,
+    },
+    /// The objects on this cluster.
+    Objects(String),
+    /// One object on this cluster, in any API version.
+    Object(String, ManifestId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Action {
+    /// Approves the request with this name.
+    Approve(String),
+    Stop,
+    Resume,
+    Rollback,
+}
+
+/// The order of the fleet's clusters.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Sort {
+    #[default]
+    Health,
+    Name,
+    Version,
+    Nodes,
+    Cpu,
+    Memory,
+}
+
+impl Sort {
+    const ALL: [Self; 6] = [
+        Self::Health,
+        Self::Name,
+        Self::Version,
+        Self::Nodes,
+        Self::Cpu,
+        Self::Memory,
+    ];
+
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Health => "health",
+            Self::Name => "name",
+            Self::Version => "version",
+            Self::Nodes => "nodes",
+            Self::Cpu => "cpu",
+            Self::Memory => "memory",
+        }
+    }
+}
+
+/// The fields of a query or a form.
+pub struct Fields(Vec<(String, String)>);
+
+impl Fields {
+    pub fn parse(encoded: &[u8]) -> Self {
+        /// No form has more, and many tiny fields would take far more memory than their text.
+        const MOST: usize = 32;
+        Self(
+            form_urlencoded::parse(encoded)
+                .take(MOST)
+                .map(|(key, value)| (key.into(), value.into()))
+                .collect(),
+        )
+    }
+
+    /// Empty if the field is missing.
+    pub fn get(&self, name: &str) -> &str {
+        let found = self.0.iter().find(|(key, _)| key == name);
+        found.map_or("", |(_, value)| value)
+    }
+}
+
+/// Whether a text is a valid name of a namespace.
+pub fn is_namespace(name: &str) -> bool {
+    name.len() < 64 && is_object_name(name) && !name.contains('.')
+}
+
+/// Names become part of API requests, so only valid ones pass.
+fn name(text: &str) -> Option<String> {
+    is_object_name(text).then(|| text.to_owned())
+}
+
+impl Route {
+    pub fn to(page: Page) -> Self {
+        Self {
+            page,
+            namespace: String::new(),
+            search: String::new(),
+            selector: String::new(),
+            sort: Sort::default(),
+            rows: FIRST_ROWS,
+        }
+    }
+
+    pub fn within(mut self, namespace: &str) -> Self {
+        namespace.clone_into(&mut self.namespace);
+        self
+    }
+
+    pub fn placement(key: &ObjectKey, tab: Tab) -> Self {
+        Self::to(Page::Placement(key.name.clone(), tab)).within(&key.namespace)
+    }
+
+    pub fn run(key: &ObjectKey) -> Self {
+        Self::to(Page::Run(key.name.clone())).within(&key.namespace)
+    }
+
+    /// The key of an object that the page names.
+    pub fn key(&self, name: &str) -> ObjectKey {
+        ObjectKey::namespaced(&self.namespace, name)
+    }
+
+    /// The same page with more rows; none at the limit.
+    pub fn with_more_rows(&self) -> Option<Self> {
+        let rows = (self.rows * 2 + 100).min(MOST_ROWS);
+        (rows > self.rows).then(|| Self {
+            rows,
+            ..self.clone()
+        })
+    }
+
+    /// Reads a path with its query; none if there is no such page.
+    pub fn parse(url: &str) -> Option<Self> {
+        let (path, query) = url.split_once('?').unwrap_or((url, ""));
+        let fields = Fields::parse(query.as_bytes());
+        let steps: Vec<&str> = path.strip_prefix('/')?.split_terminator('/').collect();
+        let namespace = fields.get("namespace").trim();
+        let sort = Sort::ALL
+            .into_iter()
+            .find(|sort| sort.as_str() == fields.get("sort"));
+        (namespace.is_empty() || is_namespace(namespace)).then_some(Self {
+            page: Page::parse(&steps, &fields)?,
+            namespace: namespace.to_owned(),
+            search: fields.get("search").trim().to_lowercase(),
+            selector: fields.get("selector").trim().to_owned(),
+            sort: sort.unwrap_or_default(),
+            rows: fields
+                .get("rows")
+                .parse()
+                .unwrap_or(FIRST_ROWS)
+                .clamp(1, MOST_ROWS),
+        })
+    }
+}
+
+impl Page {
+    fn parse(steps: &[&str], fields: &Fields) -> Option<Self> {
+        Some(match steps {
+            [] => Self::Fleet,
+            ["clusters", cluster] => Self::Cluster(name(cluster)?),
+            ["placements"] => Self::Placements,
+            ["placements", placement, rest @ ..] => {
+                Self::Placement(name(placement)?, Tab::parse(rest, fields)?)
+            }
+            ["runs"] => Self::Runs,
+            ["runs", run] => Self::Run(name(run)?),
+            ["runs", run, "approve", request] => {
+                Self::Confirm(name(run)?, Action::Approve(name(request)?))
+            }
+            ["runs", run, "stop"] => Self::Confirm(name(run)?, Action::Stop),
+            ["runs", run, "resume"] => Self::Confirm(name(run)?, Action::Resume),
+            ["runs", run, "rollback"] => Self::Confirm(name(run)?, Action::Rollback),
+            ["preview"] => Self::Preview(None),
+            ["preview", placement] => Self::Preview(Some(name(placement)?)),
+            ["addons"] => Self::Addons,
+            _ => return None,
+        })
+    }
+
+    /// The URL without its query.
+    pub fn path(&self) -> String {
+        match self {
+            Self::Fleet => "/".to_owned(),
+            Self::Cluster(name) => format!("/clusters/{name}"),
+            Self::Placements => "/placements".to_owned(),
+            Self::Placement(name, tab) => format!("/placements/{name}{}", tab.path()),
+            Self::Runs => "/runs".to_owned(),
+            Self::Run(name) => format!("/runs/{name}"),
+            Self::Confirm(run, Action::Approve(request)) => {
+                format!("/runs/{run}/approve/{request}")
+            }
+            Self::Confirm(run, Action::Stop) => format!("/runs/{run}/stop"),
+            Self::Confirm(run, Action::Resume) => format!("/runs/{run}/resume"),
+            Self::Confirm(run, Action::Rollback) => format!("/runs/{run}/rollback"),
+            Self::Preview(None) => "/preview".to_owned(),
+            Self::Preview(Some(name)) => format!("/preview/{name}"),
+            Self::Addons => "/addons".to_owned(),
+        }
+    }
+}
+
+impl Tab {
+    fn parse(steps: &[&str], fields: &Fields) -> Option<Self> {
+        Some(match steps {
+            [] => Self::Clusters,
+            ["scheduling"] => Self::Scheduling,
+            ["versions"] => Self::Versions,
+            ["events"] => Self::Events,
+            ["diff"] => Self::Diff {
+                from: fields.get("from").parse().ok()?,
+                to: fields.get("to").parse().ok()?,
+            },
+            ["clusters", cluster] => Self::Objects(name(cluster)?),
+            ["clusters", cluster, "object"] => {
+                let namespace = Some(fields.get("in")).filter(|namespace| !namespace.is_empty());
+                let id = ManifestId {
+                    group: fields.get("group").to_owned(),
+                    version: String::new(),
+                    kind: fields.get("kind").to_owned(),
+                    namespace: namespace.map(str::to_owned),
+                    name: fields.get("name").to_owned(),
+                };
+                Self::Object(name(cluster)?, id)
+            }
+            _ => return None,
+        })
+    }
+
+    fn path(&self) -> String {
+        match self {
+            Self::Clusters => String::new(),
+            Self::Scheduling => "/scheduling".to_owned(),
+            Self::Versions => "/versions".to_owned(),
+            Self::Events => "/events".to_owned(),
+            Self::Diff { .. } => "/diff".to_owned(),
+            Self::Objects(cluster) => format!("/clusters/{cluster}"),
+            Self::Object(cluster, _) => format!("/clusters/{cluster}/object"),
+        }
+    }
+}
+
+impl fmt::Display for Route {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut query = Serializer::new(String::new());
+        let mut add = |name: &str, value: &str| {
+            if !value.is_empty() {
+                query.append_pair(name, value);
+            }
+        };
+        add("namespace", &self.namespace);
+        match &self.page {
+            Page::Placement(_, Tab::Diff { from, to }) => {
+                add("from", &from.to_string());
+                add("to", &to.to_string());
+            }
+            Page::Placement(_, Tab::Object(_, id)) => {
+                add("group", &id.group);
+                add("kind", &id.kind);
+                add("in", id.namespace.as_deref().unwrap_or_default());
+                add("name", &id.name);
+            }
+            _ => {}
+        }
+        add("search", &self.search);
+        add("selector", &self.selector);
+        if self.sort != Sort::default() {
+            add("sort", self.sort.as_str());
+        }
+        if self.rows != FIRST_ROWS {
+            add("rows", &self.rows.to_string());
+        }
+        match query.finish().as_str() {
+            "" => f.write_str(&self.page.path()),
+            query => write!(f, "{}?{query}", self.page.path()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_names_its_page() {
+        for url in [
+            "/",
+            "/?search=eu&selector=env%3Dprod&sort=cpu&rows=180",
+            "/clusters/east",
+            "/placements?namespace=team",
+            "/placements/web.v2",
+            "/placements/web/scheduling",
+            "/placements/web/versions?namespace=team",
+            "/placements/web/events",
+            "/placements/web/diff?from=0&to=3",
+            "/placements/web/clusters/east",
+            "/placements/web/clusters/east/object?group=rbac.authorization.k8s.io&kind=Role&in=web&name=%3Ca%3A%26b%3E",
+            "/runs",
+            "/runs/r1",
+            "/runs/r1/approve/r1-before-prod",
+            "/runs/r1/stop",
+            "/runs/r1/resume",
+            "/runs/r1/rollback?namespace=team",
+            "/preview",
+            "/preview/web",
+            "/addons",
+        ] {
+            assert_eq!(
+                Route::parse(url).map(|route| route.to_string()).as_deref(),
+                Some(url)
+            );
+        }
+    }
+
+    #[test]
+    fn other_urls_are_corrected_or_refused() {
+        for (url, expected) in [
+            (
+                "/placements/?namespace=&search=+Web",
+                Some("/placements?search=web"),
+            ),
+            ("/?rows=99999999&sort=colour", Some("/?rows=10000")),
+            ("/placements/..", None),
+            ("/placements/a%2Fb", None),
+            ("/placements?namespace=a/../b", None),
+            ("/placements/web/diff?from=1", None),
+            ("//example.com/", None),
+            ("https://example.com/", None),
+        ] {
+            assert_eq!(
+                Route::parse(url).map(|route| route.to_string()).as_deref(),
+                expected,
+                "{url}"
+            );
+        }
+    }
+}

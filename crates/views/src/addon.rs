@@ -1,0 +1,148 @@
+//! The status of Addons.
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use serde_json::Value;
+use windlass_api::addon::Addon;
+use windlass_status::conditions::find;
+use windlass_status::{clock, duration};
+
+use crate::object::Summary;
+use crate::placement::{reason, state};
+use crate::table::{cells, line, table};
+
+/// What one says.
+///
+/// # Errors
+/// When it can't be written as JSON.
+pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
+    let object: Value = serde_json::to_value(addon)?;
+    let since = addon
+        .status
+        .as_ref()
+        .and_then(|status| status.processing_since.as_ref());
+    let limit = addon.spec.timeout.as_deref().and_then(duration::parse);
+    let deadline = since.and_then(|since| clock::deadline(since.0, limit));
+    Ok(Summary::with(&object, deadline, now))
+}
+
+/// One, and where to look further.
+///
+/// # Errors
+/// When it can't be written as JSON.
+pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
+    let text = summary(addon, now)?.text(now);
+    let status = addon.status.as_ref();
+    let placement = status.and_then(|status| status.placement.as_deref());
+    Ok(match placement {
+        Some(placement) => {
+            format!("{text}\nTo see its clusters: windlass status crp/{placement}\n")
+        }
+        None => text,
+    })
+}
+
+/// One line per Addon.
+///
+/// # Errors
+/// When one can't be written as JSON.
+pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
+    if addons.is_empty() {
+        return Ok("there are no Addons\n".to_owned());
+    }
+    let mut rows = vec![cells([
+        "ADDON",
+        "CHART",
+        "VERSION",
+        "STATE",
+        "REASON",
+        "WAITING",
+        "TIMES OUT",
+        "MESSAGE",
+    ])];
+    for addon in addons {
+        let summary = summary(addon, now)?;
+        let [waiting, times_out] = summary.cells(now);
+        let status = addon.status.as_ref();
+        let conditions = status.and_then(|status| status.conditions.as_deref());
+        let ready = conditions.and_then(|list| find(list, "Ready"));
+        let problem = ready.filter(|ready| ready.status != "True");
+        let version = status.and_then(|status| status.version.as_deref());
+        rows.push(cells([
+            &addon.name_any(),
+            &line(&addon.spec.chart.name),
+            &line(version.unwrap_or("-")),
+            &state(ready),
+            reason(ready),
+            &waiting,
+            &times_out,
+            &problem.map_or_else(String::new, |ready| line(&ready.message)),
+        ]));
+    }
+    Ok(table(&rows))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn addon(timeout: &str, status: &Value) -> Addon {
+        serde_json::from_value(json!({
+            "apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon",
+            "metadata": {"name": "web", "generation": 1},
+            "spec": {"chart": {"repository": "stable", "name": "web"}, "namespace": "web", "placement": {},
+                     "timeout": timeout},
+            "status": status,
+        }))
+        .unwrap()
+    }
+
+    fn ready(status: &str, reason: &str, message: &str) -> Value {
+        json!([{"type": "Ready", "status": status, "reason": reason, "message": message,
+                "lastTransitionTime": "2026-01-01T00:02:00Z"}])
+    }
+
+    fn under_way() -> Addon {
+        addon(
+            "30m",
+            &json!({"version": "0.1.0", "placement": "addon-web", "processingSince": "2026-01-01T00:01:00Z",
+                    "processingDigest": "ed14", "conditions": ready("False", "PlacementProgressing", "1 of 2")}),
+        )
+    }
+
+    fn now() -> Timestamp {
+        "2026-01-01T00:05:00Z".parse().unwrap()
+    }
+
+    #[test]
+    fn one() {
+        let expected = "\
+Addon web: InProgress; Ready=False (PlacementProgressing) for 3m
+  waits for:  PlacementProgressing: 1 of 2
+  since:      2026-01-01T00:01:00Z, 4m ago
+  times out:  2026-01-01T00:31:00Z, in 26m
+  digest:     ed14
+
+To see its clusters: windlass status crp/addon-web
+";
+        assert_eq!(text(&under_way(), now()).unwrap(), expected);
+    }
+
+    #[test]
+    fn all() {
+        let mut done = addon(
+            "1h",
+            &json!({"version": "2", "conditions": ready("True", "Available", "all")}),
+        );
+        done.metadata.name = Some("db".into());
+        let expected = "\
+ADDON   CHART   VERSION   STATE         REASON                 WAITING   TIMES OUT   MESSAGE
+web     web     0.1.0     Ready=False   PlacementProgressing   4m        in 26m      1 of 2
+db      web     2         Ready         Available              -         -
+";
+        assert_eq!(texts(&[under_way(), done], now()).unwrap(), expected);
+        assert_eq!(texts(&[], now()).unwrap(), "there are no Addons\n");
+    }
+}

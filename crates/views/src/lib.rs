@@ -1,0 +1,15 @@
+//! The view models that the CLI prints and the dashboard draws, and their text. Pure: the caller passes the objects and
+//! the time.
+
+pub mod addon;
+pub mod manifest;
+pub mod naming;
+pub mod object;
+pub mod placement;
+pub mod reference;
+pub mod run;
+pub mod table;
+#[cfg(test)]
+mod testing;
+pub mod timeouts;
+pub mod tone;

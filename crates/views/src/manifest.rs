@@ -1,0 +1,61 @@
+//! Manifests as YAML, without the values of Secrets.
+
+use serde_json::{Value, json};
+use windlass_api::collections::CollectMap;
+use windlass_render::differences::is_secret;
+use windlass_render::manifest::ManifestId;
+
+/// Two versions of an object as YAML, without secret values. A version that is null gives no text.
+pub fn versions(id: &ManifestId, before: &Value, after: &Value) -> [String; 2] {
+    [(before, after, "before"), (after, before, "after")]
+        .map(|(value, other, mark)| yaml(id, masked(id, "", value, other, mark)))
+}
+
+/// One version without secret values. Those that differ from the `other` version get a mark.
+fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str) -> Value {
+    // Envelopes and lists can contain whole Secrets.
+    let is_inner_secret = !path.is_empty()
+        && value["kind"] == "Secret"
+        && value["apiVersion"] == "v1"
+        && (value["data"].is_object() || value["stringData"].is_object());
+    let is_hidden = is_inner_secret || is_secret(&id.group, &id.kind, path);
+    match value {
+        Value::Array(items) if !is_hidden => {
+            let each = items
+                .iter()
+                .enumerate()
+                .map(|(at, value)| masked(id, &format!("{path}/{at}"), value, &other[at], mark));
+            Value::Array(each.collect())
+        }
+        Value::Object(fields) if !is_inner_secret => {
+            let fields = fields.iter().filter(|(_, value)| !value.is_null());
+            let each = fields.map(|(key, value)| {
+                (
+                    key.clone(),
+                    masked(id, &format!("{path}/{key}"), value, &other[key], mark),
+                )
+            });
+            Value::Object(each.collect_map())
+        }
+        _ if value.is_null() || !is_hidden => value.clone(),
+        _ if value == other || other.is_null() => json!("***"),
+        _ => json!(format!("*** ({mark})")),
+    }
+}
+
+fn yaml(id: &ManifestId, mut object: Value) -> String {
+    let Some(Value::Object(metadata)) = object.get_mut("metadata") else {
+        return String::new();
+    };
+    metadata.retain(|_, map| *map != json!({}));
+    metadata.insert("name".to_owned(), json!(id.name));
+    metadata.extend(
+        id.namespace
+            .iter()
+            .map(|name| ("namespace".to_owned(), json!(name))),
+    );
+    object["apiVersion"] = json!(id.api_version());
+    object["kind"] = json!(id.kind);
+    object.sort_all_objects();
+    yaml_serde::to_string(&object).unwrap_or_default()
+}

@@ -1,0 +1,351 @@
+//! `windlass status KIND.GROUP/NAME`: how an object of any kind stands, what it waits for, since when, and when that
+//! times out. What keeps a processing clock says the latter in its status: `processingSince`, `processingDigest`
+//! and `processingDeadline`, without which it never times out.
+
+use std::fmt::Write;
+
+use jiff::Timestamp;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_api::{ObjectKey, Time};
+use windlass_status::health::{self, Health};
+use windlass_status::kstatus::Status;
+
+use crate::naming;
+use crate::table::{age, line};
+use crate::timeouts::{Ends, Running};
+
+/// An object, and how it stands.
+#[derive(Debug)]
+pub struct Summary {
+    kind: String,
+    key: ObjectKey,
+    health: Health,
+    /// Its own word for that.
+    state: Option<String>,
+    ready: Option<Ready>,
+    clock: Option<Running>,
+}
+
+/// A condition Ready. Not all controllers fill in all of it.
+#[derive(Clone, Debug)]
+struct Ready {
+    status: String,
+    reason: String,
+    message: String,
+    since: Option<Timestamp>,
+}
+
+impl Ready {
+    fn of(object: &Value) -> Option<Self> {
+        let conditions = object.pointer("/status/conditions")?.as_array()?;
+        let found = conditions.iter().find(|found| found["type"] == "Ready")?;
+        let word = |key: &str| found[key].as_str().unwrap_or_default().to_owned();
+        Some(Self {
+            status: word("status"),
+            reason: word("reason"),
+            message: word("message"),
+            since: time(found, "/lastTransitionTime"),
+        })
+    }
+
+    fn text(&self, now: Timestamp) -> String {
+        let mut text = match self.status.as_str() {
+            "True" => "Ready".to_owned(),
+            status => format!("Ready={}", line(status)),
+        };
+        if !self.reason.is_empty() {
+            text += &format!(" ({})", line(&self.reason));
+        }
+        if let Some(since) = self.since {
+            text += &format!(" for {}", age(since, now));
+        }
+        text
+    }
+}
+
+impl Summary {
+    /// What an object says.
+    pub fn of(object: &Value, now: Timestamp) -> Self {
+        let deadline = time(object, "/status/processingDeadline");
+        Self::with(object, deadline, now)
+    }
+
+    /// The same, of one whose deadline is known from elsewhere.
+    pub fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
+        let text = |pointer: &str| {
+            let found = object.pointer(pointer).and_then(Value::as_str);
+            found.filter(|text| !text.is_empty()).map(str::to_owned)
+        };
+        let clock = time(object, "/status/processingSince").map(|since| Running {
+            since,
+            digest: text("/status/processingDigest"),
+            ends: deadline.map_or(Ends::Never, Ends::At),
+        });
+        let name = text("/metadata/name").unwrap_or_default();
+        Self {
+            kind: text("/kind").unwrap_or_default(),
+            key: ObjectKey::namespaced(text("/metadata/namespace").unwrap_or_default(), name),
+            health: health::assess(object, now),
+            state: text("/status/state"),
+            ready: Ready::of(object),
+            clock,
+        }
+    }
+
+    /// For people.
+    pub fn text(&self, now: Timestamp) -> String {
+        let mut text = format!("{} {}: {}", self.kind, self.key, self.health.verdict.status);
+        if let Some(state) = &self.state {
+            text += &format!("; state {}", line(state));
+        }
+        let ready = self.ready.as_ref();
+        text += &match ready {
+            None => "; it has no condition Ready".to_owned(),
+            Some(ready) => format!("; {}", ready.text(now)),
+        };
+        let why = self.why();
+        let message = ready.map(|ready| line(&ready.message));
+        let detail = message.filter(|detail| {
+            !detail.is_empty() && why.as_ref().is_none_or(|(_, why)| !why.contains(detail))
+        });
+        let mut lines: Vec<(&str, String)> = Vec::new();
+        lines.extend(detail.map(|detail| ("message", detail)));
+        lines.extend(why);
+        match &self.clock {
+            Some(clock) => lines.extend(clock_lines(clock, now)),
+            None if self.health.verdict.status == Status::Current => {}
+            None => lines.push((
+                "times out",
+                "never: it has no processing clock, or the clock is stopped".to_owned(),
+            )),
+        }
+        text.push('\n');
+        for (what, detail) in lines {
+            // Writing to a string does not fail.
+            let _ = writeln!(text, "  {:<11} {detail}", format!("{what}:"));
+        }
+        text
+    }
+
+    /// What keeps it from being what its spec asks for.
+    fn why(&self) -> Option<(&'static str, String)> {
+        let what = match self.health.verdict.status {
+            Status::Current => return None,
+            Status::Failed => "failed",
+            Status::InProgress | Status::Terminating | Status::Unknown => "waits for",
+        };
+        Some((what, line(&self.health.why())))
+    }
+
+    /// How long it has been waited for, and when that times out, for cells of a table.
+    pub fn cells(&self, now: Timestamp) -> [String; 2] {
+        match &self.clock {
+            Some(clock) => [clock.waiting(now), clock.times_out(now)],
+            None => ["-", "-"].map(str::to_owned),
+        }
+    }
+
+    /// The heading for [`Self::row`].
+    pub fn heading() -> Vec<String> {
+        crate::table::cells(["NAME", "HEALTH", "WAITING", "TIMES OUT", "MESSAGE"])
+    }
+
+    /// The cells of the object in a list.
+    pub fn row(&self, now: Timestamp) -> Vec<String> {
+        let mut cells = vec![self.key.to_string(), self.health.verdict.status.to_string()];
+        cells.extend(self.cells(now));
+        cells.extend(self.why().map(|(_, why)| why));
+        cells
+    }
+
+    /// For `--output name`.
+    pub fn name(&self, group: &str) -> String {
+        naming::name(&self.kind, group, &self.key.name)
+    }
+
+    /// For programs.
+    pub fn view(&self) -> View<'_> {
+        let clock = self.clock.as_ref();
+        View {
+            kind: &self.kind,
+            namespace: Some(self.key.namespace.as_str()).filter(|namespace| !namespace.is_empty()),
+            name: &self.key.name,
+            health: self.health.verdict.status.as_str(),
+            why: self.why().map(|(_, why)| why),
+            state: self.state.as_deref(),
+            ready: self.ready.as_ref().map(|ready| ConditionView {
+                condition: "Ready",
+                status: &ready.status,
+                reason: &ready.reason,
+                message: &ready.message,
+                since: ready.since.map(Time),
+            }),
+            processing_since: clock.map(|clock| Time(clock.since)),
+            processing_digest: clock.and_then(|clock| clock.digest.as_deref()),
+            processing_deadline: clock.and_then(Running::deadline).map(Time),
+        }
+    }
+}
+
+fn clock_lines(clock: &Running, now: Timestamp) -> Vec<(&'static str, String)> {
+    let ends = match clock.ends {
+        Ends::At(at) => format!("{at}, {}", clock.times_out(now)),
+        Ends::Never | Ends::NotWhileSilent => clock.times_out(now),
+    };
+    let since = format!("{}, {} ago", clock.since, clock.waiting(now));
+    let mut lines = vec![("since", since), ("times out", ends)];
+    lines.extend(clock.digest.as_deref().map(|of| ("digest", line(of))));
+    lines
+}
+
+fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
+    object.pointer(pointer)?.as_str()?.parse().ok()
+}
+
+/// The output for programs.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct View<'a> {
+    pub kind: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<&'a str>,
+    pub name: &'a str,
+    pub health: &'a str,
+    /// Null when it is Current.
+    pub why: Option<String>,
+    /// Null when it has no word for it.
+    pub state: Option<&'a str>,
+    #[serde(flatten)]
+    pub ready: Option<ConditionView<'a>>,
+    /// Null while nothing is waited for.
+    pub processing_since: Option<Time>,
+    pub processing_digest: Option<&'a str>,
+    /// Null also when it never times out.
+    pub processing_deadline: Option<Time>,
+}
+
+/// The Ready condition, in the same format as a placement's conditions.
+#[derive(Serialize)]
+pub struct ConditionView<'a> {
+    pub condition: &'static str,
+    pub status: &'a str,
+    pub reason: &'a str,
+    pub message: &'a str,
+    /// Null when it does not say.
+    pub since: Option<Time>,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn object(status: &Value) -> Value {
+        json!({"apiVersion": "demo.example.com/v1", "kind": "Site",
+               "metadata": {"name": "a", "namespace": "shop", "generation": 1}, "status": status})
+    }
+
+    fn ready(status: &str, reason: &str, message: &str) -> Value {
+        json!([{"type": "Ready", "status": status, "reason": reason, "message": message,
+                "lastTransitionTime": "2026-01-01T00:02:00Z"}])
+    }
+
+    fn now() -> Timestamp {
+        "2026-01-01T00:05:00Z".parse().unwrap()
+    }
+
+    #[test]
+    fn what_people_see() {
+        let rows = [
+            (
+                json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
+                       "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:11:00Z",
+                       "conditions": ready("Unknown", "Processing", "1 of\n2 pages")}),
+                "\
+Site shop/a: InProgress; state Processing; Ready=Unknown (Processing) for 3m
+  waits for:  Processing: 1 of 2 pages
+  since:      2026-01-01T00:01:00Z, 4m ago
+  times out:  2026-01-01T00:11:00Z, in 6m
+  digest:     ed14
+",
+            ),
+            (
+                json!({"state": "Error", "processingSince": "2026-01-01T00:01:00Z",
+                       "processingDeadline": "2026-01-01T00:04:00Z",
+                       "conditions": ready("False", "Timeout", "1 of 2 pages")}),
+                "\
+Site shop/a: InProgress; state Error; Ready=False (Timeout) for 3m
+  waits for:  Timeout: 1 of 2 pages
+  since:      2026-01-01T00:01:00Z, 4m ago
+  times out:  2026-01-01T00:04:00Z, 60s ago
+",
+            ),
+            (
+                json!({"processingSince": "2026-01-01T00:01:00Z", "conditions": [
+                    {"type": "Stalled", "status": "True", "reason": "BadSpec", "message": "size"},
+                    ready("False", "Building", "1 of 2 pages")[0]]}),
+                "\
+Site shop/a: Failed; Ready=False (Building) for 3m
+  message:    1 of 2 pages
+  failed:     BadSpec: size
+  since:      2026-01-01T00:01:00Z, 4m ago
+  times out:  never
+",
+            ),
+            (
+                json!({"state": "Ready", "processingDigest": "ed14", "conditions": ready("True", "Ready", "")}),
+                "Site shop/a: Current; state Ready; Ready (Ready) for 3m\n",
+            ),
+            (
+                json!({"conditions": ready("False", "Building", "")}),
+                "\
+Site shop/a: InProgress; Ready=False (Building) for 3m
+  waits for:  Building
+  times out:  never: it has no processing clock, or the clock is stopped
+",
+            ),
+            (
+                json!({"conditions": [{"type": "Ready", "status": "False"}]}),
+                "Site shop/a: InProgress; Ready=False
+  waits for:  it reports that it is not ready
+  times out:  \
+                 never: it has no processing clock, or the clock is stopped
+",
+            ),
+            (
+                json!({}),
+                "Site shop/a: Current; it has no condition Ready\n",
+            ),
+        ];
+        for (status, expected) in rows {
+            assert_eq!(
+                Summary::of(&object(&status), now()).text(now()),
+                expected,
+                "{status}"
+            );
+        }
+    }
+
+    #[test]
+    fn programs_see_the_same() {
+        let status = json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
+            "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:11:00Z",
+            "conditions": ready("Unknown", "Processing", "m")});
+        let reported = Summary::of(&object(&status), now());
+        assert_eq!(
+            serde_json::to_value(reported.view()).unwrap(),
+            json!({"kind": "Site", "namespace": "shop", "name": "a", "health": "InProgress", "why": "Processing: m",
+                   "state": "Processing", "condition": "Ready", "status": "Unknown", "reason": "Processing",
+                   "message": "m", "since": "2026-01-01T00:02:00Z", "processingSince": "2026-01-01T00:01:00Z",
+                   "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:11:00Z"})
+        );
+        let silent = Summary::of(&json!({"kind": "Site", "metadata": {"name": "a"}}), now());
+        assert_eq!(
+            serde_json::to_value(silent.view()).unwrap(),
+            json!({"kind": "Site", "name": "a", "health": "Current", "why": null, "state": null,
+                   "processingSince": null, "processingDigest": null, "processingDeadline": null})
+        );
+    }
+}

@@ -1,0 +1,554 @@
+//! Placements as people see them.
+
+pub mod progress;
+pub mod view;
+
+use std::fmt::Write;
+use std::iter::once;
+
+use jiff::Timestamp;
+use windlass_aggregator::reachable::mark_of;
+use windlass_aggregator::readiness::{Readiness, State, is_summary};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_aggregator::{omitted_clusters, unlisted_objects};
+use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{
+    SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
+};
+use windlass_api::placement::{PerClusterPlacementStatus, PlacementType};
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{Condition, ObjectKey, text};
+use windlass_plan::placement::status::selected_before;
+use windlass_status::conditions::{find, is_true};
+use windlass_status::defaults::rollout_type;
+use windlass_status::omissions::omitted_available;
+use windlass_status::transitions::placement_deletion_held;
+
+use crate::naming::fleet_name;
+use crate::table::{self, cells, line, table};
+use crate::timeouts::Clocks;
+
+const UNREACHABLE: &str = "Unreachable";
+
+/// One line per placement.
+pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> String {
+    if placements.is_empty() {
+        return "there are no placements\n".to_owned();
+    }
+    let mut placements: Vec<&Placement> = placements.iter().collect();
+    placements.stable_sort_by_key(|placement| table::by_key(&ObjectKey::of(*placement)));
+    let mut rows = vec![heading(wide)];
+    rows.extend(
+        placements
+            .iter()
+            .map(|placement| list_row(placement, wide, now)),
+    );
+    table(&rows)
+}
+
+/// The heading of a list.
+pub fn heading(wide: bool) -> Vec<String> {
+    let mut row = cells(["PLACEMENT", "INDEX", "AVAILABLE", "STATE", "REASON", "AGE"]);
+    if wide {
+        row.extend(cells(["POLICY", "STRATEGY"]));
+    }
+    row.push("MESSAGE".to_owned());
+    row
+}
+
+/// A placement in a list.
+pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
+    let (state, shown) = headline(placement);
+    let status = placement.status.as_ref();
+    let mut row = cells([
+        &ObjectKey::of(placement).to_string(),
+        index(status.and_then(|status| status.observed_resource_index.as_deref())),
+        &available(placement),
+        &state,
+        reason(shown),
+        &age(shown, now),
+    ]);
+    if wide {
+        let policy = placement
+            .spec
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.placement_type);
+        row.push(format!("{:?}", policy.unwrap_or(PlacementType::PickAll)));
+        row.push(format!(
+            "{:?}",
+            rollout_type(placement.spec.strategy.as_ref())
+        ));
+    }
+    let shown = shown.filter(|condition| wide || condition.status != "True");
+    row.push(
+        shown
+            .map(|condition| line(&condition.message))
+            .unwrap_or_default(),
+    );
+    row
+}
+
+/// For `--output name`.
+pub fn name(placement: &Placement) -> String {
+    fleet_name(placement.kind_text(), &ObjectKey::of(placement).name)
+}
+
+/// The objects that the placement selects.
+pub fn resources(placement: &Placement) -> String {
+    let mut rows = vec![cells(["KIND", "NAMESPACE", "NAME"])];
+    rows.extend(selected_before(placement).iter().map(|object| {
+        cells([
+            &object.kind,
+            object.namespace.as_deref().unwrap_or("-"),
+            &line(&object.name),
+        ])
+    }));
+    table(&rows)
+}
+
+/// One line about the placement, then one per cluster. With a limit, clusters that are not done come first.
+/// Without clocks, what is known of them has no columns.
+pub fn of_clusters(
+    placement: &Placement,
+    now: Timestamp,
+    limit: Option<usize>,
+    clocks: Option<&Clocks>,
+) -> String {
+    let (state, shown) = headline(placement);
+    let observed = placement
+        .status
+        .as_ref()
+        .and_then(|status| status.observed_resource_index.as_deref());
+    let mut text = String::new();
+    // Writing to a string does not fail.
+    let _ = writeln!(
+        text,
+        "{}: index {}, available on {}, {} ({}) for {}{}",
+        ObjectKey::of(placement),
+        index(observed),
+        available(placement),
+        state,
+        reason(shown),
+        age(shown, now),
+        shown
+            .map(|condition| format!("\n  {}", line(&condition.message)))
+            .unwrap_or_default(),
+    );
+    for note in notes(placement, shown) {
+        let _ = writeln!(text, "  {}", line(note));
+    }
+    if placement.metadata.deletion_timestamp.is_some() {
+        // What the status says of clusters is from before.
+        return text;
+    }
+    let mut entries: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
+    if entries.is_empty() {
+        return text + "no cluster has been selected\n";
+    }
+    let limit = limit.filter(|limit| *limit < entries.len());
+    entries.stable_sort_by_key(|entry| {
+        let is_done = limit.is_some()
+            && mark_of(entry).is_none()
+            && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
+        (
+            is_done,
+            entry.cluster_name.is_none(),
+            entry.cluster_name.as_deref().map(text::natural),
+        )
+    });
+    let more = limit.map_or(0, |limit| entries.len() - limit);
+    entries.truncate(limit.unwrap_or(entries.len()));
+    let mut head = cells(["CLUSTER", "INDEX", "STATE", "REASON", "AGE"]);
+    head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
+    head.push("MESSAGE".to_owned());
+    let mut rows = vec![head];
+    rows.extend(entries.into_iter().map(|entry| row(entry, now, clocks)));
+    let tail = match more {
+        0 => String::new(),
+        more => format!("and {more} more\n"),
+    };
+    text + "\n" + &table(&rows) + &tail
+}
+
+/// What a person should know though all that is placed is well: what the hub adds to its verdict on the clusters, such as
+/// why the present content can't go out, and what protection keeps.
+pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
+    let scope = Scope::of(placement);
+    let status = placement.status.as_ref();
+    let conditions = status.and_then(|status| status.conditions.as_deref());
+    let reported = conditions.unwrap_or_default().iter();
+    reported
+        .filter(|condition| shown.is_none_or(|shown| shown.type_ != condition.type_))
+        .filter_map(|condition| match &*condition.type_ {
+            type_ if type_ == placement_scheduled(scope) => {
+                condition.message.split_once("; ").map(|(_, notes)| notes)
+            }
+            type_ if type_ == placement_deletion_held(scope) && condition.status == "True" => {
+                Some(&*condition.message)
+            }
+            _ => None,
+        })
+        .collect()
+}
+
+fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks>) -> Vec<String> {
+    let shown = cluster_summary_condition(entry);
+    let (cluster, silence) = (entry.cluster_name.as_deref(), mark_of(entry));
+    let mut row = cells([
+        cluster.unwrap_or("(none found)"),
+        index(entry.observed_resource_index.as_deref()),
+        &silence.map_or_else(|| state(shown), |_| UNREACHABLE.to_owned()),
+        reason(silence.or(shown)),
+        &age(silence.or(shown), now),
+    ]);
+    if let Some(clocks) = clocks {
+        let running = cluster.and_then(|cluster| clocks.get(cluster));
+        row.extend(running.map_or_else(
+            || cells(["-", "-"]),
+            |running| cells([&running.waiting(now), &running.times_out(now)]),
+        ));
+    }
+    let shows_message = |shown: &&Condition| {
+        shown.status != "True"
+            || has_failing_workload(entry)
+            || shown.type_ == Stage::DiffReported.as_str()
+            || shown.message.contains(SCALED_TO_ZERO)
+    };
+    let message = shown
+        .filter(shows_message)
+        .map(|shown| line(&shown.message));
+    let message = unlisted_objects(entry).map(str::to_owned).or(message);
+    let leftovers = entry.leftover_placements.as_deref().unwrap_or_default();
+    let left = leftovers.first().map(|first| match leftovers.len() - 1 {
+        0 => format!("not deleted yet: {}", line(&first.message)),
+        more => format!("not deleted yet: {}, and {more} more", line(&first.message)),
+    });
+    let drifted = entry.drifted_placements.as_ref().map(Vec::len);
+    let drifted = drifted.filter(|number| *number > 0).map(|number| {
+        format!(
+            "{} {} drifted",
+            text::count(number, "object"),
+            text::agree(number, "has", "have")
+        )
+    });
+    let silence = silence.map(|silence| {
+        let since = silence.last_transition_time.0;
+        let last = shown.map(|_| format!("; last report: {}", state(shown)));
+        format!("unreachable since {since}{}", last.unwrap_or_default())
+    });
+    let reported: Vec<String> = silence
+        .into_iter()
+        .chain(message)
+        .chain(drifted)
+        .chain(left)
+        .collect();
+    row.push(reported.join("; "));
+    row
+}
+
+/// Whether the hub has found why a workload does not run on a cluster.
+pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
+    is_true(
+        entry.conditions.as_deref().unwrap_or_default(),
+        WORKLOAD_FAILING,
+    )
+}
+
+/// The condition that summarizes the state of a cluster.
+pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
+    let conditions = entry.conditions.as_deref().unwrap_or_default();
+    summary_condition(conditions, once(SCHEDULED).chain(chain(Stage::as_str)))
+}
+
+/// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
+/// the hub's summary.
+pub fn headline(placement: &Placement) -> (String, Option<&Condition>) {
+    let Some((readiness, ready)) = unfinished(placement) else {
+        let shown = of_placement(placement);
+        let is_done = shown.is_some_and(|shown| shown.status == "True")
+            && placement.metadata.deletion_timestamp.is_none();
+        if let Some(silence) = entries(placement)
+            .iter()
+            .find_map(mark_of)
+            .filter(|_| is_done)
+        {
+            return (UNREACHABLE.to_owned(), Some(silence));
+        }
+        return (state(shown).replace(placement.kind_text(), ""), shown);
+    };
+    let word = match readiness.state {
+        State::Reconciling if readiness.is_blocked() => "Blocked",
+        State::Reconciling if readiness.reason == READY_WHERE_REACHABLE => UNREACHABLE,
+        state => state.as_str(),
+    };
+    (word.to_owned(), Some(ready))
+}
+
+/// The condition Ready if it is False, unless it only repeats a problem of scheduling.
+pub fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
+    let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
+    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
+    let ready = find(conditions, State::Ready.as_str())?;
+    let counts =
+        placement.metadata.deletion_timestamp.is_none() && (is_scheduled || readiness.is_blocked());
+    counts.then_some((readiness, ready))
+}
+
+/// The condition that tells how a placement as a whole stands.
+pub fn of_placement(placement: &Placement) -> Option<&Condition> {
+    let conditions = placement
+        .status
+        .as_ref()
+        .and_then(|status| status.conditions.as_deref())
+        .unwrap_or_default();
+    if placement.metadata.deletion_timestamp.is_some() {
+        let deleting = conditions
+            .iter()
+            .find(|condition| condition.type_ == placement_deleting(Scope::of(placement)));
+        return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
+    }
+    let scope = Scope::of(placement);
+    let stages = chain(move |stage| stage.placement_type(scope));
+    summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))
+}
+
+/// What is said of each cluster.
+pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
+    placement
+        .status
+        .as_ref()
+        .and_then(|status| status.placement_statuses.as_deref())
+        .unwrap_or_default()
+}
+
+/// On how many of the selected clusters everything is available.
+fn available(placement: &Placement) -> String {
+    if placement.metadata.deletion_timestamp.is_some() {
+        return "-".to_owned();
+    }
+    let (available, selected) = counts(placement);
+    format!("{available}/{selected}")
+}
+
+/// How many clusters have everything available, and how many are selected. This includes the clusters that a large
+/// status omits.
+pub fn counts(placement: &Placement) -> (usize, usize) {
+    let selected = selected(placement);
+    let holds = |entry: &&&PerClusterPlacementStatus| {
+        let mut conditions = entry.conditions.iter().flatten();
+        conditions.any(|c| c.type_ == Stage::Available.as_str() && c.status == "True")
+            && mark_of(entry).is_none()
+    };
+    let omitted = placement.status.as_ref().map_or(0, omitted_clusters);
+    let everywhere = Stage::Available.placement_type(Scope::of(placement));
+    let is_everywhere =
+        of_placement(placement).is_some_and(|c| c.type_ == everywhere && c.status == "True");
+    let noted = placement.status.as_ref().and_then(omitted_available);
+    let unlisted = noted.unwrap_or(if is_everywhere { omitted } else { 0 });
+    let available = selected.iter().filter(holds).count() + unlisted;
+    (available, selected.len() + omitted)
+}
+
+/// The clusters that are selected.
+pub fn selected(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
+    let named = |entry: &&PerClusterPlacementStatus| entry.cluster_name.is_some();
+    entries(placement).iter().filter(named).collect()
+}
+
+/// The stages in the order in which they follow each other.
+fn chain(
+    name: impl Fn(Stage) -> &'static str + Clone,
+) -> impl DoubleEndedIterator<Item = &'static str> + Clone {
+    Stage::APPLY
+        .into_iter()
+        .chain([Stage::DiffReported])
+        .map(name)
+}
+
+/// The first condition that is not True, or else the last one.
+fn summary_condition(
+    conditions: &[Condition],
+    types: impl DoubleEndedIterator<Item = &'static str> + Clone,
+) -> Option<&Condition> {
+    let mut known = types.filter_map(|type_| conditions.iter().find(|c| c.type_ == type_));
+    let last = known.clone().next_back();
+    known.find(|condition| condition.status != "True").or(last)
+}
+
+/// Type and status of the condition that tells how something stands.
+pub fn state(shown: Option<&Condition>) -> String {
+    match shown {
+        None => "Pending".to_owned(),
+        Some(condition) if condition.status == "True" => condition.type_.clone(),
+        Some(condition) => format!("{}={}", condition.type_, condition.status),
+    }
+}
+
+/// Its reason.
+pub fn reason(shown: Option<&Condition>) -> &str {
+    shown.map_or("-", |condition| &condition.reason)
+}
+
+fn index(observed: Option<&str>) -> &str {
+    observed.filter(|index| !index.is_empty()).unwrap_or("-")
+}
+
+/// How long it has been so, as kubectl writes ages.
+fn age(shown: Option<&Condition>, now: Timestamp) -> String {
+    let Some(condition) = shown else {
+        return "-".to_owned();
+    };
+    table::age(condition.last_transition_time.0, now)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::placements::{condition, placement, rolling};
+    use crate::timeouts::{Ends, Running};
+
+    fn now() -> Timestamp {
+        "2026-01-01T00:05:00Z".parse().unwrap()
+    }
+
+    #[test]
+    fn placements() {
+        let list = [rolling(), placement("new", &json!({}))];
+        let expected = "\
+PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
+new         -       0/0         Pending                -                      -
+web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m    1 waits
+";
+        assert_eq!(of_placements(&list, false, now()), expected);
+        assert_eq!(
+            of_placements(&[], false, now()),
+            "there are no placements\n"
+        );
+    }
+
+    #[test]
+    fn clusters_that_the_status_omits_are_counted() {
+        let omits = "found 5; 4 clusters omitted to limit the size of the status";
+        for (available, expected) in [("True", (5, 5)), ("False", (1, 5))] {
+            let status = json!({
+                "conditions": [
+                    condition("ClusterResourcePlacementScheduled", "True", "", omits),
+                    condition("ClusterResourcePlacementAvailable", available, "", ""),
+                ],
+                "placementStatuses": [{ "clusterName": "west", "conditions": [condition("Available", "True", "", "")] }],
+            });
+            assert_eq!(counts(&placement("web", &status)), expected);
+        }
+    }
+
+    #[test]
+    fn clusters() {
+        let expected = "\
+web: index 3, available on 1/2, RolloutStarted=False (RolloutNotStartedYet) for 5m
+  1 waits
+
+CLUSTER        INDEX   STATE             REASON                    AGE   MESSAGE
+east           3       Available=False   ResourceNotAvailableYet   5m    Deployment web/app is not ready
+west           2       Available         ResourceAvailable         5m
+(none found)   -       Scheduled=False   ScheduleFailed            5m    no cluster [2J fits
+";
+        assert_eq!(of_clusters(&rolling(), now(), None, None), expected);
+        let short = of_clusters(&rolling(), now(), Some(2), None);
+        assert!(
+            short.contains("east") && short.ends_with("and 1 more\n") && !short.contains("west"),
+            "what is done is left out first: {short}"
+        );
+        let text = of_clusters(&placement("new", &json!({})), now(), None, None);
+        assert_eq!(
+            text,
+            "new: index -, available on 0/0, Pending (-) for -\nno cluster has been selected\n"
+        );
+    }
+
+    #[test]
+    fn what_else_there_is_to_know() {
+        let reported = |type_: &str, message: &str| condition(type_, "True", "R", message);
+        let status = json!({ "conditions": [
+            reported("ClusterResourcePlacementScheduled", "found 2; web-3 stays in use: no; one more"),
+            reported("ClusterResourcePlacementAvailable", "all; is well"),
+            reported("ClusterResourcePlacementDeletionHeld", "Namespace web stays"),
+            condition("ClusterResourcePlacementOther", "True", "R", "somebody's"),
+        ] });
+        let text = of_clusters(&placement("web", &status), now(), None, None);
+        let lines: Vec<&str> = text.lines().collect();
+        assert_eq!(
+            lines[1..4],
+            [
+                "  all; is well",
+                "  web-3 stays in use: no; one more",
+                "  Namespace web stays"
+            ]
+        );
+    }
+
+    #[test]
+    fn clusters_with_their_clocks() {
+        let running = |ends| Running {
+            since: "2026-01-01T00:02:00Z".parse().unwrap(),
+            digest: None,
+            ends,
+        };
+        let ends = Ends::At("2026-01-01T00:12:00Z".parse().unwrap());
+        let clocks = Clocks::from([("east".to_owned(), running(ends))]);
+        let mut shown = rolling();
+        let entries = shown.status.as_mut().unwrap().placement_statuses.as_mut();
+        let west = &mut entries.unwrap()[1].conditions.as_mut().unwrap()[2];
+        west.message = "All objects are available; ScaledToZero: Runtime shop/web".into();
+        let text = of_clusters(&shown, now(), None, Some(&clocks));
+        let expected = "\
+CLUSTER        INDEX   STATE             REASON                    AGE   WAITING   TIMES OUT   MESSAGE
+east           3       Available=False   ResourceNotAvailableYet   5m    3m        in 7m       Deployment web/app is not ready
+west           2       Available         ResourceAvailable         5m    -         -           All objects are available; ScaledToZero: Runtime shop/web
+(none found)   -       Scheduled=False   ScheduleFailed            5m    -         -           no cluster [2J fits
+";
+        assert!(text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn a_deletion_says_what_it_waits_for() {
+        let deleting = condition(
+            placement_deleting(Scope::Cluster),
+            "True",
+            "Waiting",
+            "east can't be reached",
+        );
+        let mut leaving = placement("web", &json!({ "conditions": [deleting] }));
+        assert_eq!(
+            state(of_placement(&leaving)),
+            "Pending",
+            "not while it is not being deleted"
+        );
+        leaving.metadata.deletion_timestamp =
+            serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
+        let text = of_clusters(&leaving, now(), None, None);
+        assert!(
+            text.contains("Deleting (Waiting) for 5m\n  east can't be reached\n"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn ages() {
+        let since = serde_json::from_value(condition("A", "True", "R", "")).unwrap();
+        for (seconds, expected) in [
+            (-1, "0s"),
+            (119, "119s"),
+            (120, "2m"),
+            (7200, "2h"),
+            (172_800, "2d"),
+        ] {
+            let now = Timestamp::from_second(1_767_225_600 + seconds).unwrap();
+            assert_eq!(age(Some(&since), now), expected);
+        }
+    }
+}

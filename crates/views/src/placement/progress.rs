@@ -1,0 +1,209 @@
+//! The progress of a rollout in one line.
+
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::scoped::Placement;
+use windlass_api::text::{count, natural};
+
+use super::view::is_complete;
+use super::{cluster_summary_condition, counts, of_placement, reason, selected, state, unfinished};
+use crate::placement;
+use crate::table::line;
+
+/// Why a cluster is not done with a version of a placement, as far as the placement's status says.
+pub fn why_unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> Option<String> {
+    let mut entries = placement::entries(placement).iter();
+    let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
+    let reported =
+        placement::cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
+    // Until a version is applied, the cluster shows the index that it ran before.
+    let is_applied = reported.type_ == "Available" || entry.failed_placements.is_some();
+    (!is_applied || entry.observed_resource_index.as_deref() == index)
+        .then(|| reported.message.clone())
+}
+
+/// How far a placement is, in one line.
+pub fn progress(placement: &Placement) -> String {
+    let (available, total) = counts(placement);
+    let latest = index(placement);
+    let (on, rest) = if is_complete(placement) {
+        // This includes the clusters that a large status omits.
+        (total, "complete".to_owned())
+    } else {
+        let listed = selected(placement).into_iter();
+        let on = listed.filter(|entry| entry.observed_resource_index == latest);
+        (on.count(), first_problem(placement))
+    };
+    format!(
+        "{} {on}/{} on index {}; available {available}/{total}; {rest}",
+        ObjectKey::of(placement),
+        count(total, "cluster"),
+        latest.as_deref().unwrap_or("-"),
+    )
+}
+
+/// The index that is rolled out: the placement's; while clusters disagree, the highest of theirs.
+fn index(placement: &Placement) -> Option<String> {
+    let own = placement.status.as_ref()?.observed_resource_index.clone();
+    own.filter(|index| !index.is_empty()).or_else(|| {
+        let indexes = selected(placement).into_iter();
+        let indexes = indexes.filter_map(|entry| entry.observed_resource_index.clone());
+        indexes.max_by_key(|index| index.parse::<u64>().ok())
+    })
+}
+
+/// The hub's summary. Without one, the first cluster that fails or is not done, or else the placement's condition.
+fn first_problem(placement: &Placement) -> String {
+    if let Some((readiness, _)) = unfinished(placement) {
+        return line(&readiness.message);
+    }
+    let mut open: Vec<&PerClusterPlacementStatus> = selected(placement)
+        .into_iter()
+        .filter(|entry| cluster_summary_condition(entry).is_none_or(|shown| shown.status != "True"))
+        .collect();
+    open.stable_sort_by_key(|entry| {
+        let is_wrong =
+            cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
+        (!is_wrong, entry.cluster_name.as_deref().map(natural))
+    });
+    let (who, shown) = match open.first() {
+        Some(entry) => (
+            entry.cluster_name.as_deref(),
+            cluster_summary_condition(entry),
+        ),
+        None => (None, of_placement(placement)),
+    };
+    let message = shown.map(|condition| line(&condition.message));
+    let detail = format!(
+        "{} {} {}",
+        state(shown).replace(placement.kind_text(), ""),
+        reason(shown),
+        message.unwrap_or_default()
+    );
+    match who {
+        Some(cluster) => format!("{cluster}: {}", detail.trim_end()),
+        None => detail.trim_end().to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::testing::placements::{condition, placement, rolling};
+
+    fn at(generation: i64, status: &Value) -> Placement {
+        let mut placement = placement("web", status);
+        placement.metadata.generation = Some(generation);
+        placement
+    }
+
+    fn observed(type_: &str, status: &str, generation: i64) -> Value {
+        let mut condition = condition(&format!("ClusterResourcePlacement{type_}"), status, "R", "");
+        condition["observedGeneration"] = json!(generation);
+        condition
+    }
+
+    #[test]
+    fn a_complete_rollout_includes_omitted_clusters() {
+        let mut scheduled = observed("Scheduled", "True", 1);
+        scheduled["message"] = json!("found 4; 4 clusters omitted to limit the size of the status");
+        let conditions = [scheduled, observed("Available", "True", 1)];
+        let status = json!({ "observedResourceIndex": "3", "conditions": conditions });
+        assert_eq!(
+            progress(&at(1, &status)),
+            "web 4/4 clusters on index 3; available 4/4; complete"
+        );
+    }
+
+    #[test]
+    fn a_rollout_is_complete_when_it_is_told_of_the_placement_as_it_is() {
+        let scheduled = || observed("Scheduled", "True", 2);
+        let rows = [
+            (
+                Some("3"),
+                vec![scheduled(), observed("Available", "True", 2)],
+                true,
+            ),
+            (
+                Some("3"),
+                vec![scheduled(), observed("DiffReported", "True", 2)],
+                true,
+            ),
+            (
+                Some("3"),
+                vec![scheduled(), observed("Available", "True", 1)],
+                false,
+            ),
+            (
+                Some("3"),
+                vec![scheduled(), observed("Available", "False", 2)],
+                false,
+            ),
+            (
+                Some("3"),
+                vec![
+                    observed("Scheduled", "False", 2),
+                    observed("Available", "True", 2),
+                ],
+                false,
+            ),
+            (
+                Some(""),
+                vec![scheduled(), observed("Available", "True", 2)],
+                false,
+            ),
+            (
+                None,
+                vec![scheduled(), observed("Available", "True", 2)],
+                false,
+            ),
+            (Some("3"), vec![], false),
+        ];
+        for (index, conditions, expected) in rows {
+            let status = json!({ "observedResourceIndex": index, "conditions": conditions });
+            let mut placement = at(2, &status);
+            assert_eq!(is_complete(&placement), expected, "{status}");
+            placement.metadata.deletion_timestamp =
+                serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
+            assert!(!is_complete(&placement), "not while it is being deleted");
+        }
+    }
+
+    #[test]
+    fn progress_in_a_line() {
+        assert_eq!(
+            progress(&rolling()),
+            "web 1/2 clusters on index 3; available 1/2; \
+             east: Available=False ResourceNotAvailableYet Deployment web/app is not ready"
+        );
+        assert_eq!(
+            progress(&placement("new", &json!({}))),
+            "new 0/0 clusters on index -; available 0/0; Pending -"
+        );
+        let done = at(
+            1,
+            &json!({ "observedResourceIndex": "3",
+                     "conditions": [observed("Scheduled", "True", 1), observed("Available", "True", 1)] }),
+        );
+        assert_eq!(
+            progress(&done),
+            "web 0/0 clusters on index 3; available 0/0; complete"
+        );
+        // External: clusters disagree, so the placement has no index.
+        let entry = |name: &str, index: &str| {
+            json!({ "clusterName": name, "observedResourceIndex": index,
+                    "conditions": [condition("Applied", "Unknown", "Wait", "")] })
+        };
+        let external = placement(
+            "web",
+            &json!({ "placementStatuses": [entry("a", "9"), entry("b", "10")] }),
+        );
+        assert_eq!(
+            progress(&external),
+            "web 1/2 clusters on index 10; available 0/2; a: Applied=Unknown Wait"
+        );
+    }
+}

@@ -1,0 +1,230 @@
+//! The view model of a placement. `-o json` prints it, and the dashboard draws it.
+
+use serde::Serialize;
+use windlass_aggregator::reachable::mark_of;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{Stage, placement_scheduled};
+use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{Condition, Time, text};
+
+use super::{
+    cluster_summary_condition, counts, entries, has_failing_workload, of_placement, unfinished,
+};
+use crate::timeouts::{Clocks, Ends, Running};
+
+/// A placement.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct View<'a> {
+    pub placement: &'a str,
+    /// Absent for a ClusterResourcePlacement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<&'a str>,
+    /// Index of the snapshot that it is at; null while clusters disagree.
+    pub index: Option<&'a str>,
+    /// Whether that is available, or reported on, everywhere, and reflects the placement as it is.
+    pub complete: bool,
+    pub available_clusters: usize,
+    pub selected_clusters: usize,
+    #[serde(flatten)]
+    pub summary: Option<ConditionView<'a>>,
+    /// The condition Ready while the rollout is unfinished: what blocks it, and how far it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<ConditionView<'a>>,
+    pub clusters: Vec<Cluster<'a>>,
+}
+
+#[derive(Serialize)]
+pub struct Cluster<'a> {
+    /// Null for a slot that found none.
+    pub cluster: Option<&'a str>,
+    pub index: Option<&'a str>,
+    #[serde(flatten)]
+    pub summary: Option<ConditionView<'a>>,
+    /// If present, the other fields are the cluster's last report.
+    #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
+    pub unreachable_since: Option<&'a Time>,
+    /// Absent where clocks are not read.
+    #[serde(flatten)]
+    pub clock: Option<Clock<'a>>,
+    /// Its conditions and its lists of objects.
+    #[serde(skip)]
+    pub entry: &'a PerClusterPlacementStatus,
+}
+
+impl<'a> Cluster<'a> {
+    pub fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
+        let cluster = entry.cluster_name.as_deref();
+        Self {
+            cluster,
+            index: entry.observed_resource_index.as_deref(),
+            summary: cluster_summary_condition(entry).map(ConditionView::of),
+            unreachable_since: mark_of(entry).map(|mark| &mark.last_transition_time),
+            clock: clocks.map(|clocks| Clock::of(cluster.and_then(|cluster| clocks.get(cluster)))),
+            entry,
+        }
+    }
+}
+
+/// The processing clock of a cluster.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Clock<'a> {
+    /// Null while nothing is waited for.
+    pub processing_since: Option<Time>,
+    pub processing_digest: Option<&'a str>,
+    /// Null also when it does not time out, or not while the cluster does not answer.
+    pub processing_deadline: Option<Time>,
+    /// Also says why there is no deadline.
+    #[serde(skip)]
+    pub ends: Option<Ends>,
+}
+
+impl<'a> Clock<'a> {
+    fn of(running: Option<&'a Running>) -> Self {
+        Self {
+            processing_since: running.map(|running| Time(running.since)),
+            processing_digest: running.and_then(|running| running.digest.as_deref()),
+            processing_deadline: running.and_then(Running::deadline).map(Time),
+            ends: running.map(|running| running.ends),
+        }
+    }
+}
+
+/// The condition that summarizes a status.
+#[derive(Serialize)]
+pub struct ConditionView<'a> {
+    pub condition: &'a str,
+    pub status: &'a str,
+    pub reason: &'a str,
+    pub message: &'a str,
+    pub since: &'a Time,
+}
+
+impl<'a> ConditionView<'a> {
+    pub fn of(condition: &'a Condition) -> Self {
+        Self {
+            condition: &condition.type_,
+            status: &condition.status,
+            reason: &condition.reason,
+            message: &condition.message,
+            since: &condition.last_transition_time,
+        }
+    }
+}
+
+/// What is to be told of a placement; with the clocks of its clusters, if they were read.
+pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
+    let (available_clusters, selected_clusters) = counts(placement);
+    let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
+    sorted.stable_sort_by_key(|entry| {
+        (
+            entry.cluster_name.is_none(),
+            entry.cluster_name.as_deref().map(text::natural),
+        )
+    });
+    View {
+        placement: placement.metadata.name.as_deref().unwrap_or_default(),
+        namespace: placement.metadata.namespace.as_deref(),
+        index: placement
+            .status
+            .as_ref()
+            .and_then(|status| status.observed_resource_index.as_deref()),
+        complete: is_complete(placement),
+        available_clusters,
+        selected_clusters,
+        summary: of_placement(placement).map(ConditionView::of),
+        rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
+        clusters: sorted
+            .into_iter()
+            .map(|entry| Cluster::of(entry, clocks))
+            .collect(),
+    }
+}
+
+/// Whether every cluster answers and has no failing workload, and [`is_reported_complete`].
+pub fn is_complete(placement: &Placement) -> bool {
+    let is_well = |entry| mark_of(entry).is_none() && !has_failing_workload(entry);
+    is_reported_complete(placement) && entries(placement).iter().all(is_well)
+}
+
+/// Whether the placement's index is available, or compared, on every cluster according to their last reports. The
+/// status must be about the current generation.
+pub fn is_reported_complete(placement: &Placement) -> bool {
+    let Some(status) = &placement.status else {
+        return false;
+    };
+    let generation = placement.metadata.generation;
+    let scope = Scope::of(placement);
+    let holds = |type_: &str| {
+        let mut conditions = status.conditions.iter().flatten();
+        conditions.any(|condition| {
+            condition.type_ == type_
+                && condition.status == "True"
+                && condition.observed_generation >= generation
+        })
+    };
+    let index = status.observed_resource_index.as_deref();
+    placement.metadata.deletion_timestamp.is_none()
+        && index.is_some_and(|index| !index.is_empty())
+        && holds(placement_scheduled(scope))
+        && [Stage::Available, Stage::DiffReported]
+            .into_iter()
+            .any(|stage| holds(stage.placement_type(scope)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::testing::placements::{placement, rolling};
+
+    #[test]
+    fn programs_see_what_people_see() {
+        let running = Running {
+            since: "2026-01-01T00:02:00Z".parse().unwrap(),
+            digest: Some("ed14".into()),
+            ends: Ends::At("2026-01-01T00:12:00Z".parse().unwrap()),
+        };
+        let clocks = Clocks::from([("east".to_owned(), running)]);
+        let stated: Value =
+            serde_json::from_str(&serde_json::to_string(&of(&rolling(), Some(&clocks))).unwrap())
+                .unwrap();
+        for (pointer, expected) in [
+            ("/placement", json!("web")),
+            ("/index", json!("3")),
+            ("/complete", json!(false)),
+            ("/availableClusters", json!(1)),
+            ("/selectedClusters", json!(2)),
+            (
+                "/condition",
+                json!("ClusterResourcePlacementRolloutStarted"),
+            ),
+            ("/status", json!("False")),
+            ("/clusters/0/cluster", json!("east")),
+            ("/clusters/0/condition", json!("Available")),
+            ("/clusters/0/status", json!("False")),
+            ("/clusters/0/since", json!("2026-01-01T00:00:00Z")),
+            ("/clusters/0/processingSince", json!("2026-01-01T00:02:00Z")),
+            ("/clusters/0/processingDigest", json!("ed14")),
+            (
+                "/clusters/0/processingDeadline",
+                json!("2026-01-01T00:12:00Z"),
+            ),
+            ("/clusters/1/index", json!("2")),
+            ("/clusters/1/processingSince", json!(null)),
+            ("/clusters/2/cluster", json!(null)),
+            ("/clusters/2/reason", json!("ScheduleFailed")),
+        ] {
+            assert_eq!(stated.pointer(pointer), Some(&expected), "{pointer}");
+        }
+        let new = serde_json::to_value(of(&placement("new", &json!({})), None)).unwrap();
+        assert_eq!(
+            new,
+            json!({ "placement": "new", "index": null, "complete": false,
+                    "availableClusters": 0, "selectedClusters": 0, "clusters": [] })
+        );
+    }
+}

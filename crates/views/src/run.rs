@@ -1,0 +1,29 @@
+//! Update runs.
+
+pub mod state;
+pub mod step;
+pub mod text;
+pub mod view;
+
+use windlass_api::scoped::UpdateRun;
+
+/// Whether a run goes on, or stands and could go on: another one that starts takes over from it.
+pub fn is_under_way(run: &UpdateRun) -> bool {
+    let view = view::of(run);
+    !view.ended
+        && !matches!(
+            view.state,
+            state::Phase::Pending
+                | state::Phase::Initializing
+                | state::Phase::Initialized
+                | state::Phase::Deleting
+        )
+}
+
+/// Whether a run has ended.
+pub fn has_ended(run: &UpdateRun) -> bool {
+    run.status.as_ref().is_some_and(view::has_ended)
+}
+
+#[cfg(test)]
+mod tests;

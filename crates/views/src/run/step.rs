@@ -1,0 +1,116 @@
+//! Decides whether a run can be stopped or resumed.
+
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+
+use super::state::Phase;
+use super::view::{self, View};
+use crate::table::line;
+
+/// What a command has to do.
+pub enum Step {
+    /// Nothing: what is said is why.
+    Nothing(String),
+    /// The state changes to this.
+    To(RunState),
+}
+
+/// What it takes to stop a run.
+pub fn stopping(run: &UpdateRun) -> Result<Step, String> {
+    let view = view::of(run);
+    let name = &view.run;
+    if view.ended || view.state == Phase::Deleting {
+        return Err(over(&view, "nothing to stop"));
+    }
+    match run.spec.state.unwrap_or_default() {
+        RunState::Run => Ok(Step::To(RunState::Stop)),
+        RunState::Stop => Ok(Step::Nothing(match view.state {
+            Phase::Stopped => format!("{name} is already stopped"),
+            _ => format!("{name} is already being stopped: {}", line(&view.message)),
+        })),
+        RunState::Initialize => Err(format!(
+            "{name} has not been started, so there is nothing to stop; if you don't need it, delete it"
+        )),
+    }
+}
+
+/// What it takes to start or resume a run.
+pub fn resuming(run: &UpdateRun) -> Result<Step, String> {
+    let view = view::of(run);
+    if view.ended || view.state == Phase::Deleting {
+        return Err(over(&view, "it can't be resumed; create another run"));
+    }
+    Ok(match run.spec.state.unwrap_or_default() {
+        RunState::Run => Step::Nothing(format!(
+            "{} is already started: {}",
+            view.run,
+            view.state.text()
+        )),
+        RunState::Stop | RunState::Initialize => Step::To(RunState::Run),
+    })
+}
+
+pub fn over(view: &View, so: &str) -> String {
+    let message = match view.message.as_str() {
+        "" => String::new(),
+        message => format!(" ({})", line(message)),
+    };
+    format!(
+        "{} has ended: {}{message}; {so}",
+        view.run,
+        view.state.text()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::runs::{asks, run};
+
+    #[test]
+    fn what_stop_and_resume_do() {
+        const RUN: &str = "the state becomes Run";
+        const STOP: &str = "the state becomes Stop";
+        let done = |step: Result<Step, String>| match step {
+            Ok(Step::To(RunState::Run)) => RUN.to_owned(),
+            Ok(Step::To(state)) => format!("the state becomes {state:?}"),
+            Ok(Step::Nothing(why)) => format!("nothing: {why}"),
+            Err(error) => format!("refused: {error}"),
+        };
+        let failed = json!({ "conditions": [{ "type": "Succeeded", "status": "False", "reason": "UpdateRunFailed",
+            "message": "2 of 3 failed", "lastTransitionTime": "2026-01-01T00:00:00Z" }] });
+        let rows = [
+            (
+                "Initialize",
+                json!({}),
+                "refused: web-3 has not been started, so there is nothing to stop; if you don't need it, delete it",
+                RUN,
+            ),
+            (
+                "Run",
+                asks(),
+                STOP,
+                "nothing: web-3 is already started: Waiting",
+            ),
+            (
+                "Stop",
+                asks(),
+                "nothing: web-3 is already being stopped: Stage canary waits",
+                RUN,
+            ),
+            (
+                "Run",
+                failed,
+                "refused: web-3 has ended: Failed (2 of 3 failed); nothing to stop",
+                "refused: web-3 has ended: Failed (2 of 3 failed); it can't be resumed; create another run",
+            ),
+        ];
+        for (state, status, stop, resume) in rows {
+            let run = run(state, &status);
+            assert_eq!(done(stopping(&run)), stop);
+            assert_eq!(done(resuming(&run)), resume);
+        }
+    }
+}

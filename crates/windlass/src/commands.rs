@@ -1,0 +1,118 @@
+//! One module per command. No command imports another; shared code lives in the other folders of this crate.
+
+pub mod completion;
+mod convert;
+mod crds;
+mod dashboard;
+mod demo;
+mod diff;
+mod drain;
+mod hook;
+mod hub;
+mod join;
+mod leave;
+mod migrate;
+mod operator;
+mod orphans;
+mod plan;
+mod recover;
+mod rollback;
+mod run;
+mod simulate_fleet;
+mod status;
+mod uncordon;
+mod wait;
+
+use clap::Subcommand;
+
+use windlass_client::Failure;
+
+#[derive(Subcommand)]
+pub enum Command {
+    /// Print a script that completes commands, flags and names in your shell.
+    Completion(completion::Args),
+    /// Convert HelmClusterAddonRepository and TrussiumRuntime manifests to AddonRepositories and Runtimes.
+    Convert(convert::Args),
+    /// Print the CustomResourceDefinitions as YAML.
+    Crds(crds::Args),
+    /// Show the fleet in your browser, with the permissions of your kubeconfig.
+    Dashboard(dashboard::Args),
+    /// Try Windlass: a hub and simulated clusters in one process, with an app on them.
+    Demo(demo::Args),
+    /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
+    Diff(diff::Args),
+    /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it. This deletes their
+    /// objects there, including claims and their data.
+    Drain(drain::Args),
+    /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
+    Hook(hook::Args),
+    /// Run the hub.
+    Hub(Box<hub::Args>),
+    /// Add a cluster to the fleet, so that the hub delivers to it.
+    Join(join::Args),
+    /// Remove a cluster from the fleet. What runs there stays, unless you use --purge.
+    Leave(leave::Args),
+    /// Change who delivers to a cluster: the hub or an agent. Nothing on the cluster is deleted.
+    Migrate(migrate::Args),
+    /// Run the operator for Runtimes, on the same cluster as the Runtimes.
+    Operator(operator::Args),
+    /// List, delete or adopt objects on member clusters that no longer belong to a placement.
+    Orphans(orphans::Args),
+    /// Preview what a new or changed placement would do. Nothing is changed.
+    Plan(plan::Args),
+    /// Compare versions that clusters keep because the hub does not know them, and choose which one to use.
+    Recover(recover::Args),
+    /// Roll a placement with strategy External back to an earlier version.
+    Rollback(rollback::Args),
+    /// Watch and control staged update runs.
+    Run(run::Args),
+    /// Serve simulated API servers for benchmarks.
+    #[command(hide = true)]
+    SimulateFleet(simulate_fleet::Args),
+    /// Show the status of placements, Addons or objects of other kinds: what they wait for and when that times out.
+    Status(status::Args),
+    /// Allow placements on a cluster again, after a drain.
+    Uncordon(uncordon::Args),
+    /// Wait until the version that you just applied is available on every selected cluster.
+    Wait(wait::Args),
+}
+
+impl Command {
+    /// Checks for required arguments that the parser does not know as such.
+    pub fn check(&self) -> Result<(), Failure> {
+        match self {
+            Self::Join(args) => args.check(),
+            Self::Migrate(args) => args.check(),
+            Self::Plan(args) => args.check(),
+            _ => Ok(()),
+        }
+    }
+
+    pub async fn run(self) -> Result<(), Failure> {
+        self.check()?;
+        match self {
+            Self::Completion(args) => completion::run(&args),
+            Self::Convert(args) => convert::run(&args),
+            Self::Crds(args) => crds::run(&args),
+            Self::Dashboard(args) => dashboard::run(args).await,
+            Self::Demo(args) => demo::run(args).await,
+            Self::Diff(args) => diff::run(args).await,
+            Self::Drain(args) => drain::run(args).await,
+            Self::Hook(args) => hook::run(args).await,
+            Self::Hub(args) => hub::run(*args).await,
+            Self::Join(args) => join::run(args).await,
+            Self::Leave(args) => leave::run(args).await,
+            Self::Migrate(args) => migrate::run(args).await,
+            Self::Operator(args) => operator::run(args).await,
+            Self::Orphans(args) => orphans::run(args).await,
+            Self::Plan(args) => plan::run(args).await,
+            Self::Recover(args) => recover::run(args).await,
+            Self::Rollback(args) => rollback::run(args).await,
+            Self::Run(args) => run::run(args).await,
+            Self::SimulateFleet(args) => simulate_fleet::run(args).await,
+            Self::Status(args) => status::run(args).await,
+            Self::Uncordon(args) => uncordon::run(args).await,
+            Self::Wait(args) => wait::run(args).await,
+        }
+    }
+}

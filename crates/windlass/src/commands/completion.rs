@@ -1,0 +1,275 @@
+//! `windlass completion`. The script calls the program again for each Tab, so it can complete names from the hub.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::time::Duration;
+
+use clap::{Arg, Command};
+use clap_complete::env::{EnvCompleter, Fish, Zsh};
+use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{ApiResource, DynamicObject};
+use kube::{Api, ResourceExt};
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
+use windlass_client::{Failure, objects};
+use windlass_cluster::clock;
+use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
+
+use crate::flags::connection;
+use crate::terminal::stdio;
+
+/// The script sets this variable to the name of its shell.
+const VARIABLE: &str = "WINDLASS_COMPLETE";
+/// kubectl runs a program of this name to complete the arguments of the plugin.
+const FOR_KUBECTL: &str = "kubectl_complete-windlass";
+/// Bash splits words at `=`, `:` and `@`, which names of contexts contain, and the library's script doesn't join them.
+/// This one splits the line itself, and asks in fish's format: one candidate per line.
+const BASH: &str = r#"_windlass() {
+  local line=${COMP_LINE:0:COMP_POINT} words candidate
+  read -ra words <<<"$line"
+  [[ $line != *' ' ]] || words+=('')
+  local typed=${words[${#words[@]} - 1]%"$2"}
+  COMPREPLY=()
+  while IFS=$'\t' read -r candidate _; do
+    COMPREPLY+=("${candidate#"$typed"}")
+  done < <(WINDLASS_COMPLETE=fish PROGRAM -- "${words[@]}" 2>/dev/null)
+  [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace
+}
+complete -o default -F _windlass PROGRAM
+"#;
+
+/// How long a Tab can block the shell.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+#[derive(clap::Args)]
+#[command(after_help = "Add one of these lines to your shell's startup file:
+  source <(windlass completion bash)
+  source <(windlass completion zsh)
+  windlass completion fish | source")]
+pub struct Args {
+    /// Your shell.
+    shell: Shell,
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Shell {
+    Bash,
+    Zsh,
+    Fish,
+}
+
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let shell: &dyn EnvCompleter = match args.shell {
+        Shell::Bash => return stdio::print(&BASH.replace("PROGRAM", &stdio::program())),
+        Shell::Zsh => &Zsh,
+        Shell::Fish => &Fish,
+    };
+    let (mut script, program) = (Vec::new(), stdio::program());
+    shell.write_registration(VARIABLE, &program, &program, &program, &mut script)?;
+    stdio::print(&String::from_utf8(script)?)
+}
+
+/// If a shell or kubectl asks for candidates, prints them and exits.
+pub fn answer(command: fn() -> Command) {
+    // These flags may come before the command.
+    let flag = |name: &'static str| Arg::new(name).long(name);
+    let command = || {
+        command().args([
+            flag("context"),
+            flag("kubeconfig"),
+            flag("namespace").short('n'),
+        ])
+    };
+    CompleteEnv::with_factory(|| with_names(command()))
+        .var(VARIABLE)
+        .complete();
+    if stdio::program() == FOR_KUBECTL {
+        let words: Vec<OsString> = std::env::args_os().collect();
+        let (last, here) = (words.len() - 1, std::env::current_dir().ok());
+        let found = clap_complete::engine::complete(
+            &mut with_names(command()),
+            words,
+            last,
+            here.as_deref(),
+        );
+        for candidate in found.unwrap_or_default() {
+            stdio::print_line(&candidate.get_value().to_string_lossy());
+        }
+        // This directive tells kubectl not to add file names.
+        stdio::print_line(":4");
+        std::process::exit(0);
+    }
+}
+
+/// What an argument names.
+#[derive(Clone, Copy)]
+enum Names {
+    Placements,
+    Clusters,
+    Runs,
+    Strategies,
+    Namespaces,
+    Contexts,
+}
+
+fn with_names(command: Command) -> Command {
+    let name = command.get_name().to_owned();
+    // The variables that the command itself reads, in its order.
+    let is_about_members = command
+        .get_arguments()
+        .any(|arg| arg.get_id() == "hub_kubeconfig");
+    let variables: &[&str] = if is_about_members {
+        &["WINDLASS_HUB_KUBECONFIG", "WINDLASS_KUBECONFIG"]
+    } else {
+        &["WINDLASS_KUBECONFIG"]
+    };
+    let complete = |arg: Arg| {
+        let names = match (name.as_str(), arg.get_id().as_str()) {
+            (_, "placement" | "what") => Names::Placements,
+            (_, "cluster") | ("drain" | "leave" | "migrate" | "uncordon", "name") => {
+                Names::Clusters
+            }
+            (_, "run") => Names::Runs,
+            (_, "strategy") => Names::Strategies,
+            (_, "namespace") => Names::Namespaces,
+            (_, "context" | "hub_context" | "member_context") => Names::Contexts,
+            _ => return arg,
+        };
+        // An error message would garble the prompt, so a failure means no candidates.
+        arg.add(ArgValueCandidates::new(move || {
+            names
+                .read(variables)
+                .unwrap_or_default()
+                .into_iter()
+                .map(CompletionCandidate::new)
+                .collect()
+        }))
+    };
+    command.mut_args(complete).mut_subcommands(with_names)
+}
+
+impl Names {
+    /// What the unfinished name of a placement or run has up to its last slash, and the namespace to list.
+    /// `chosen` is the value of `-n`. None if the word can't be completed.
+    fn prefix(self, words: &[String], chosen: Option<String>) -> Option<(String, Option<String>)> {
+        let kinds = match self {
+            Self::Placements => &PLACEMENTS,
+            Self::Runs => &RUNS,
+            _ => return Some((String::new(), chosen)),
+        };
+        let Some((start, _)) = words.last()?.rsplit_once('/') else {
+            return Some((String::new(), chosen));
+        };
+        let reference = Reference::parse(&format!("{start}/name"), kinds).ok()?;
+        let namespace = match reference.scope {
+            Some(Scope::Cluster) => None,
+            _ => Some(reference.namespace.or(chosen)?),
+        };
+        Some((format!("{start}/"), namespace))
+    }
+
+    /// Reads the names from the hub that the command line has chosen so far.
+    fn read(self, file_variables: &[&str]) -> Result<Vec<String>, Failure> {
+        let words: Vec<String> = std::env::args_os()
+            .map(|word| word.to_string_lossy().into_owned())
+            .collect();
+        let setting = |flags: &[&str], variables: &[&str]| {
+            value_of(&words, flags)
+                .or_else(|| variables.iter().find_map(|name| std::env::var(name).ok()))
+        };
+        let path = setting(&["--kubeconfig", "--hub-kubeconfig"], file_variables);
+        // The shell has not expanded the words yet.
+        let path = path.map(
+            |path| match (path.strip_prefix("~/"), std::env::home_dir()) {
+                (Some(rest), Some(home)) => home.join(rest),
+                _ => Path::new(&path).to_owned(),
+            },
+        );
+        let files = connection::files(path.as_deref(), None);
+        let namespace = setting(&["--namespace", "-n"], &["WINDLASS_NAMESPACE"])
+            .filter(|name| !name.is_empty());
+        let Some((prefix, namespace)) = self.prefix(&words, namespace) else {
+            return Ok(Vec::new());
+        };
+        let scope = Scope::of_namespace(namespace.as_deref());
+        let (kind, namespace) = match self {
+            Self::Contexts => {
+                return Ok(files
+                    .read()?
+                    .contexts
+                    .into_iter()
+                    .map(|context| context.name)
+                    .collect());
+            }
+            Self::Placements => (ApiResource::erase::<Placement>(&scope), namespace),
+            Self::Runs => (ApiResource::erase::<UpdateRun>(&scope), namespace),
+            Self::Strategies => (ApiResource::erase::<UpdateStrategy>(&scope), namespace),
+            Self::Clusters => (ApiResource::erase::<MemberCluster>(&()), None),
+            Self::Namespaces => (ApiResource::erase::<Namespace>(&()), None),
+        };
+        let config = files
+            .with_context(setting(&["--context", "--hub-context"], &[]).as_deref())
+            .read()?;
+        let list = async move {
+            let client = windlass_client::connect(config).await?;
+            let api: Api<DynamicObject> = match namespace {
+                Some(namespace) => Api::namespaced_with(client, &namespace, &kind),
+                None => Api::all_with(client, &kind),
+            };
+            Ok(objects::list_metadata(&api)
+                .await?
+                .iter()
+                .map(|object| format!("{prefix}{}", object.name_any()))
+                .collect())
+        };
+        // The list runs in a task of its own, because a credential plugin can block its thread.
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(2)
+            .enable_all()
+            .build()?;
+        let names = runtime.block_on(async {
+            tokio::time::timeout(TIMEOUT, clock::spawn("completion", list)).await
+        });
+        runtime.shutdown_background();
+        names??
+    }
+}
+
+/// The value of a flag in an unfinished command line.
+fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
+    let mut words = words.iter().map(String::as_str);
+    while let Some(word) = words.next() {
+        let (flag, value) = word
+            .split_once('=')
+            .map_or((word, None), |(flag, value)| (flag, Some(value)));
+        if flags.contains(&flag) {
+            return Some(
+                value
+                    .or_else(|| words.next())?
+                    .trim_matches(['"', '\''])
+                    .to_owned(),
+            );
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_flag_is_found_in_both_forms() {
+        for (line, expected) in [
+            ("status --context hub w", Some("hub")),
+            ("status --context='hub' w", Some("hub")),
+            ("status --member-context a --context", None),
+        ] {
+            let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            assert_eq!(
+                super::value_of(&words, &["--context"]).as_deref(),
+                expected,
+                "{line}"
+            );
+        }
+    }
+}

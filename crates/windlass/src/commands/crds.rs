@@ -1,0 +1,110 @@
+//! `windlass crds`.
+
+use std::path::PathBuf;
+
+use windlass_client::Failure;
+
+use crate::kubernetes::crds::files;
+use crate::terminal::stdio;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Write one file per CRD to this directory instead of printing them.
+    #[arg(long, env = "WINDLASS_DIR")]
+    dir: Option<PathBuf>,
+}
+
+pub fn run(args: &Args) -> Result<(), Failure> {
+    let files = files()?;
+    if let Some(dir) = &args.dir {
+        std::fs::create_dir_all(dir)?;
+        for (name, text) in files {
+            std::fs::write(dir.join(name), text)?;
+        }
+        return Ok(());
+    }
+    let documents: String = files
+        .iter()
+        .map(|(_, text)| format!("---\n{text}"))
+        .collect();
+    stdio::print(&documents)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::path::Path;
+
+    use serde_json::Value;
+
+    use super::*;
+
+    /// Kustomize takes no file from outside of a folder.
+    #[test]
+    fn the_operators_folder_has_the_same_crd() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let of = |path| std::fs::read_to_string(root.join(path)).unwrap();
+        assert!(
+            of("deploy/operator/crd.yaml") == of("crds/workloads.windlass.dev_runtimes.yaml"),
+            "run: cp crds/workloads.windlass.dev_runtimes.yaml deploy/operator/crd.yaml"
+        );
+    }
+
+    /// The places of the descriptions in a schema.
+    fn described(schema: &Value, at: &str, into: &mut BTreeSet<String>) {
+        let Some(fields) = schema.as_object() else {
+            return;
+        };
+        if fields.get("description").is_some_and(|text| text != "") {
+            into.insert(at.to_owned());
+        }
+        for (name, inner) in fields
+            .get("properties")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+        {
+            described(inner, &format!("{at}.{name}"), into);
+        }
+        described(&schema["items"], &format!("{at}[]"), into);
+    }
+
+    #[test]
+    fn every_description_of_a_repository_is_there_in_russian() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
+        let [english, russian] = ["", "doc-ru-"].map(|prefix| {
+            let name = format!("{prefix}addons.windlass.dev_addonrepositories.yaml");
+            let crd = windlass_cluster::files::read(&dir.join(name)).unwrap();
+            let mut found = BTreeSet::new();
+            for version in crd[0]["spec"]["versions"].as_array().unwrap() {
+                let name = version["name"].as_str().unwrap();
+                described(&version["schema"]["openAPIV3Schema"], name, &mut found);
+            }
+            // Every kind has these two.
+            found.retain(|at| !at.ends_with(".apiVersion") && !at.ends_with(".kind"));
+            found
+        });
+        assert!(english.len() > 30);
+        assert_eq!(english, russian);
+    }
+
+    #[test]
+    fn the_folder_holds_what_the_types_say() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
+        let expected = files().unwrap();
+        let list = std::fs::read_to_string(dir.join("kustomization.yaml")).unwrap();
+        // Two files more: the list, with which kustomize applies the others, and the descriptions in Russian.
+        assert_eq!(std::fs::read_dir(&dir).unwrap().count(), expected.len() + 2);
+        for (name, text) in expected {
+            assert!(
+                list.contains(&format!("- {name}\n")),
+                "add {name} to crds/kustomization.yaml"
+            );
+            let found = std::fs::read_to_string(dir.join(&name)).unwrap_or_default();
+            assert!(
+                found == text,
+                "crds/{name} differs from the types; run: windlass crds --dir crds"
+            );
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! `windlass dashboard`: serves the dashboard with the user's kubeconfig.
+
+use std::process::Stdio;
+
+use windlass_client::Failure;
+use windlass_cluster::signals::shutdown_signal;
+use windlass_cluster::{ApiError, clock};
+use windlass_dashboard::Dashboard;
+
+use crate::exit::Exit;
+use crate::flags::connection::Connection;
+use crate::flags::selection::Placeable;
+use crate::kubernetes::connect;
+use crate::serve::dashboard::bind;
+use crate::terminal::stdio::print_line;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Port on 127.0.0.1; 0 picks a free one. Default: 8082, or a free one if that is in use.
+    #[arg(long, short, env = "WINDLASS_DASHBOARD_PORT")]
+    port: Option<u16>,
+    /// Only print the address; don't open a browser.
+    #[arg(long)]
+    no_browser: bool,
+    /// Start with the placements of this namespace. Default: the whole fleet, or the kubeconfig's namespace if you
+    /// can't read all namespaces.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    #[command(flatten)]
+    connection: Connection,
+    /// Use the same values as the hub.
+    #[command(
+        flatten,
+        next_help_heading = "For previews, use the same values as the hub"
+    )]
+    placeable: Placeable,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let namespace = args.namespace.unwrap_or_default();
+    if !namespace.is_empty() && !windlass_dashboard::is_namespace(&namespace) {
+        return Err(Exit::usage(&format!("{namespace:?} is not a valid namespace name")).into());
+    }
+    let end = shutdown_signal()?;
+    let files = args.connection.files();
+    let client = windlass_client::connect(files.read()?).await?;
+    // Users with rights in one namespace can't list the hub's kinds. The pages explain what they can't see.
+    match connect::lists_hub_kinds(&client).await {
+        Ok(()) | Err((_, ApiError::Rejected(_))) => {}
+        Err((kind, error)) => return Err(connect::no_hub(&files, kind, &error)),
+    }
+    let dashboard = Dashboard::for_user(client, &namespace).await?;
+    let listener = bind(args.port).await?;
+    let first = windlass_dashboard::first_page(&namespace);
+    let url = format!("http://{}{first}", listener.local_addr()?);
+    print_line(&format!(
+        "The dashboard is at {url}\nPress Ctrl-C to stop it."
+    ));
+    if !args.no_browser {
+        clock::spawn("browser", open(url));
+    }
+    let served = dashboard.serve(listener, Vec::new(), args.placeable.filter()?);
+    tokio::select! {
+        biased;
+        () = end => Ok(()),
+        never = served => match never {},
+    }
+}
+
+/// Opens the user's browser. Without one, the dashboard still works, for example through an SSH tunnel.
+async fn open(url: String) {
+    let usual = if cfg!(target_os = "macos") {
+        "open"
+    } else {
+        "xdg-open"
+    };
+    let chosen = std::env::var_os("BROWSER").filter(|program| !program.is_empty());
+    let mut command = tokio::process::Command::new(chosen.unwrap_or_else(|| usual.into()));
+    command
+        .arg(url)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+    // In its own process group, the browser survives Ctrl-C.
+    command.process_group(0);
+    if !command.status().await.is_ok_and(|status| status.success()) {
+        eprintln!("windlass: can't open a browser; open the address yourself");
+    }
+}

@@ -1,0 +1,155 @@
+//! `windlass demo`: a hub and simulated clusters in one process, an app placed on them, and changes that roll through.
+
+mod app;
+mod step;
+
+use std::path::{Path, PathBuf};
+
+use clap::Parser;
+use clap::builder::FalseyValueParser;
+use kube::Client;
+use windlass_api::text;
+use windlass_client::Failure;
+use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::signals::shutdown_signal;
+use windlass_cluster::{Writer, clock};
+use windlass_sim::Certificate;
+
+use self::step::Steps;
+use crate::fleet::simulated::{Scene, allow_many_connections, folder, join_all};
+use crate::serve::log::{self, LogFormat};
+use crate::serve::{dashboard, hub};
+use crate::terminal::stdio::print_line;
+
+/// Users go on with `kubectl apply --server-side`, and own what the demo has applied.
+const FIELD_MANAGER: &str = "kubectl";
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Number of clusters to start.
+    #[arg(long, env = "WINDLASS_CLUSTERS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(2..=1000))]
+    clusters: u16,
+    /// Folder for the kubeconfigs. By default, the demo creates one and deletes it when it ends.
+    #[arg(long, env = "WINDLASS_DIR")]
+    dir: Option<PathBuf>,
+    /// Exit after the last step.
+    #[arg(long, env = "WINDLASS_DEMO_ONCE", value_parser = FalseyValueParser::new())]
+    once: bool,
+}
+
+#[derive(Parser)]
+struct Hub {
+    #[command(flatten)]
+    args: hub::Args,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    log::start(LogFormat::Text, "error")?;
+    let end = shutdown_signal()?;
+    let folder = folder(args.dir)?;
+    let shown = async {
+        print_line(&format!(
+            "A hub and {} clusters run in this process. The clusters are simulated; the hub is the real one.",
+            args.clusters
+        ));
+        allow_many_connections();
+        let scene = Scene::start(&folder.path, args.clusters, Certificate::new()?).await?;
+        let options = hub_options(&scene.kubeconfig("hub"))?;
+        let filter = options.filter.clone();
+        let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
+        let played = async {
+            let client =
+                windlass_client::connect(Files::from(&scene.kubeconfig("hub")).read()?).await?;
+            let (url, served) = dashboard::serve(client.clone(), filter).await?;
+            let served = clock::spawn("dashboard", served);
+            print_line(&format!(
+                "You can follow the steps in the dashboard: {url}\n"
+            ));
+            show(&scene, &client).await?;
+            if args.once {
+                return Ok(());
+            }
+            suggest_commands(&scene);
+            print_line(&format!(
+                "\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
+            ));
+            match served.await? {}
+        };
+        tokio::select! {
+            biased;
+            played = played => played,
+            ended = hub => Ok(ended??),
+        }
+    };
+    tokio::select! {
+        biased;
+        shown = shown => shown,
+        () = end => Ok(()),
+    }
+}
+
+/// Runs the steps.
+async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
+    let writer = Writer::new(client.clone(), FIELD_MANAGER);
+    let steps = Steps::watch(client, scene.members().count());
+    let labels = |position| app::labels(position, scene.members().count());
+    tokio::try_join!(biased; join_all(scene, labels), steps.joined("Join the clusters"))?;
+
+    app::place(&writer, "example/web:1").await?;
+    steps.ready("Place an app on all of them", 0).await?;
+
+    app::place(&writer, "example/web:2").await?;
+    steps
+        .ready("Roll out a new image, 20% at a time", 1)
+        .await?;
+
+    let broken = scene.break_image("example/web:3");
+    app::place(&writer, "example/web:3").await?;
+    let title = format!(
+        "Roll out an image that {} can't pull",
+        text::count(broken, "cluster")
+    );
+    let summary = steps.blocked(&title, 2, broken).await?;
+    print_line(&format!("\n{summary}"));
+    Ok(())
+}
+
+/// Commands to try.
+fn suggest_commands(scene: &Scene) {
+    let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
+    let (windlass, hub) = (itself.display(), scene.kubeconfig("hub"));
+    print_line("\nTry these commands in another terminal:");
+    for (command, note) in [
+        (format!("export KUBECONFIG={}", hub.display()), ""),
+        ("kubectl get crp".to_owned(), ""),
+        ("kubectl get cluster -L region,stage".to_owned(), ""),
+        (format!("{windlass} status web"), ""),
+        (
+            "kubectl --namespace web set image deployment/app web=example/web:4".to_owned(),
+            "  # every cluster can pull this one",
+        ),
+        (format!("{windlass} status web --watch"), ""),
+        (
+            format!(
+                "kubectl --kubeconfig {} --namespace web get all",
+                scene.kubeconfig("member-1").display()
+            ),
+            "",
+        ),
+    ] {
+        print_line(&format!("  {command}{note}"));
+    }
+}
+
+fn hub_options(kubeconfig: &Path) -> Result<windlass_hub::HubOptions, Failure> {
+    let kubeconfig = kubeconfig.to_string_lossy();
+    let flags = [
+        "hub",
+        "--kubeconfig",
+        &kubeconfig,
+        "--metrics-bind-address=0",
+        "--health-probe-bind-address=0",
+        "--leader-elect=false",
+    ];
+    hub::options(Hub::try_parse_from(flags)?.args)
+}

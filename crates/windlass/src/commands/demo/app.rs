@@ -1,0 +1,43 @@
+//! The app that the demo places, and the labels of its clusters.
+
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use serde_json::json;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::{ApiError, Writer, files};
+
+const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
+const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");
+const REGIONS: [&str; 3] = ["europe", "america", "asia"];
+
+/// The labels of the member at this position. The first fifth are canaries.
+pub fn labels(position: usize, clusters: usize) -> [String; 2] {
+    let is_canary = position < clusters.div_ceil(5);
+    let stage = if is_canary { "canary" } else { "prod" };
+    let region = REGIONS[position % REGIONS.len()];
+    [format!("region={region}"), format!("stage={stage}")]
+}
+
+/// Applies the app with an image, and the placement that brings it to every cluster.
+pub async fn place(hub: &Writer, image: &str) -> Result<(), Failure> {
+    let mut objects = Vec::new();
+    for text in [APP, PLACEMENT] {
+        objects.extend(files::values(text)?);
+    }
+    for mut object in objects {
+        if let Some(update) = object.pointer_mut("/spec/strategy/rollingUpdate") {
+            update["maxUnavailable"] = json!("20%");
+        }
+        if let Some(container) = object.pointer_mut("/spec/template/spec/containers/0") {
+            container["image"] = json!(image);
+        }
+        let object: DynamicObject = serde_json::from_value(object)?;
+        let types = object.types.clone().unwrap_or_default();
+        let kind = GroupVersionKind::try_from(&types)?;
+        let applied = hub
+            .apply_dyn(&ApiResource::from_gvk(&kind), &object, true)
+            .await;
+        applied
+            .map_err(|error: ApiError| api_failure(&format!("applying {}", types.kind), &error))?;
+    }
+    Ok(())
+}

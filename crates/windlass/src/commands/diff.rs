@@ -1,0 +1,227 @@
+//! `windlass diff`: how the objects on the clusters differ from the hub's latest content.
+
+mod text;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use futures::StreamExt;
+use futures::stream::{self, BoxStream};
+use kube::ResourceExt;
+use prometheus::Registry;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::ObjectKey;
+use windlass_api::text::count;
+use windlass_client::comparison::{Compared, Comparison, Objects, own_credentials, reported};
+use windlass_client::member_clusters::{Members, no_cluster};
+use windlass_client::objects::existing;
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::{ConnectOptions, RequestCounter, connect};
+use windlass_hub::preview::tenant::{self, Visible};
+use windlass_hub::preview::{self, HubState, Proposal, Target};
+use windlass_member::preview::Question;
+use windlass_views::naming;
+use windlass_views::table::line;
+
+use crate::exit::Exit;
+use crate::flags::connection::{self, Connection};
+use crate::flags::reference;
+use crate::flags::selection::Placeable;
+use crate::kubernetes::connect::reader;
+use crate::terminal::stdio;
+
+#[derive(clap::Args)]
+#[command(after_help = "Examples:
+  windlass diff web                       compare all clusters of placement web
+  windlass diff web --cluster member-1
+
+Lines with - are on the cluster, and lines with + are on the hub. The command changes nothing.
+
+Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
+pub struct Args {
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+    placement: String,
+    /// Namespace of a ResourcePlacement.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// Compare only this cluster.
+    #[arg(long)]
+    cluster: Option<String>,
+    /// Kubeconfig of that cluster. Default: the credentials that the hub has for it.
+    #[arg(long, requires = "cluster")]
+    member_kubeconfig: Option<PathBuf>,
+    /// Context of that cluster.
+    #[arg(long, requires = "cluster")]
+    member_context: Option<String>,
+    #[command(flatten)]
+    connection: Connection,
+    /// Use the same values as the hub.
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    placeable: Placeable,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    match print_differences(&args).await {
+        Ok(false) => Ok(()),
+        Ok(true) => Err(Exit {
+            code: 1,
+            cause: None,
+        }
+        .into()),
+        Err(cause) => Err(Exit {
+            code: 2,
+            cause: Some(cause),
+        }
+        .into()),
+    }
+}
+
+/// Returns whether anything differs.
+async fn print_differences(args: &Args) -> Result<bool, Failure> {
+    let namespace = args.namespace.as_deref().unwrap_or_default();
+    let key = reference::placement(&args.placement, namespace, &args.connection)?;
+    let hub = reader(
+        &args.connection.files(),
+        &Registry::new(),
+        !key.namespace.is_empty(),
+    )
+    .await?;
+    let visible = read(&hub, &key, args).await?;
+    let state = &visible.state;
+    let targets = targets(&visible, args.cluster.as_deref())?;
+    let (file, context) = (
+        args.member_kubeconfig.as_deref(),
+        args.member_context.as_deref(),
+    );
+    let member = match connection::member(&args.connection.files(), file, context) {
+        Some(files) => {
+            let options = ConnectOptions::new("member").reading();
+            let requests = RequestCounter::new(&Registry::new())?;
+            Some(connect(files.read()?, &options, &requests).await?)
+        }
+        None => None,
+    };
+    let comparison = Comparison {
+        placement: &state.picture.placement,
+        question: Question::Differences,
+        objects: Objects::All,
+        members: Members::new(&hub, state.picture.clusters.clone())?,
+        member,
+    };
+    let Some(refusal) = &visible.refusal else {
+        return print(comparison.all(targets).boxed()).await;
+    };
+    if comparison.member.is_some() && !tenant::may_be_overridden(state) {
+        return print(comparison.all(targets).boxed()).await;
+    }
+    eprintln!(
+        "windlass: this is the last report of each cluster: {}",
+        line(refusal)
+    );
+    print(stream::iter(from_statuses(state, targets)).boxed()).await
+}
+
+/// What each chosen cluster should have.
+fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, Target>, Failure> {
+    let (state, key) = (&visible.state, visible.state.picture.key());
+    let targets = match visible.refusal {
+        None => preview::targets(state),
+        Some(_) => tenant::targets(state),
+    };
+    let mut targets = targets.map_err(ToString::to_string)?;
+    let Some(cluster) = cluster else {
+        if targets.is_empty() {
+            eprintln!("windlass: placement {key} selects no cluster");
+        }
+        return Ok(targets);
+    };
+    targets.retain(|name, _| name == cluster);
+    if !targets.is_empty() {
+        return Ok(targets);
+    }
+    let mut known = state.picture.clusters.iter();
+    if visible.refusal.is_none() && !known.any(|known| known.name_any() == cluster) {
+        return Err(no_cluster(cluster).into());
+    }
+    let flags = suggest::flags();
+    Err(format!("placement {key} does not select cluster {cluster}; to see its clusters: windlass plan {key}{flags}").into())
+}
+
+/// The results for a user who can't read the clusters. Only `Ready` shows such a user that no override is pending.
+fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
+    let placement = &state.picture.placement;
+    let of_conditions = || Readiness::of(placement, &placement.status.clone().unwrap_or_default());
+    let readiness = Readiness::reported(placement).unwrap_or_else(of_conditions);
+    let doubt = (readiness.state != State::Ready).then(|| {
+        format!(
+            "the placement is not ready, so the status may be outdated: {}",
+            readiness.message
+        )
+    });
+    let one = |(cluster, target): (String, Target)| {
+        let why = match tenant::may_be_overridden(state) {
+            true => "overrides depend on the cluster's labels, so only a user who can read them can compare more".to_owned(),
+            false => own_credentials(&state.picture.key(), &cluster),
+        };
+        let why = format!(
+            "the status lists all differences only with ReportDiff, and within its limits; {why}"
+        );
+        let mut compared = reported(cluster, target.status.unwrap_or_default(), &why);
+        compared.error = compared.error.or_else(|| doubt.clone());
+        compared
+    };
+    targets.into_iter().map(one).collect()
+}
+
+/// Returns whether anything differs.
+async fn print(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
+    let (mut differs, mut incomplete) = (false, 0);
+    while let Some(compared) = results.next().await {
+        let text = text::of(&compared);
+        differs |= !text.is_empty();
+        stdio::print(&if stdio::has_colour(&std::io::stdout()) {
+            text::coloured(&text)
+        } else {
+            text
+        })?;
+        let objects = compared.objects.iter();
+        let errors = objects.filter_map(|of| Some(format!("{}: {}", of.id, of.problem.as_ref()?)));
+        let errors: Vec<String> = errors.chain(compared.error).collect();
+        incomplete += usize::from(!errors.is_empty());
+        let objects = compared.objects.iter();
+        let warnings =
+            objects.filter_map(|of| Some(format!("warning: {}: {}", of.id, of.warning.as_ref()?)));
+        for error in warnings.chain(errors) {
+            eprintln!("windlass: {}: {}", compared.cluster, line(&error));
+        }
+    }
+    match incomplete {
+        0 => Ok(differs),
+        number => Err(format!(
+            "the comparison is incomplete for {}",
+            count(number, "cluster")
+        )
+        .into()),
+    }
+}
+
+async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visible, Failure> {
+    let (name, flags) = (naming::placement_text(key), suggest::flags());
+    let placement = existing(hub, key).await?;
+    let placement = placement.ok_or_else(|| {
+        format!("there is no {name}; to list the placements: windlass status{flags}")
+    })?;
+    if placement.metadata.deletion_timestamp.is_some() {
+        return Err(format!(
+            "{name} is being deleted; to see what happens to its objects: windlass plan {key}{flags}"
+        )
+        .into());
+    }
+    let proposal = Proposal {
+        placement,
+        exists: true,
+        filter: args.placeable.filter()?,
+    };
+    let state = tenant::read(hub, proposal).await;
+    state.map_err(|error| api_failure("reading the hub", &error))
+}

@@ -1,0 +1,173 @@
+//! Differences as a unified diff, from the cluster's version to the hub's. Pure.
+
+use serde_json::Value;
+use similar::TextDiff;
+use windlass_api::placement::PatchDetail;
+use windlass_client::comparison::Compared;
+use windlass_member::diff::between;
+use windlass_member::preview::ObjectPreview;
+use windlass_render::manifest::ManifestId;
+use windlass_views::manifest::versions;
+use windlass_views::table::line;
+
+/// The diff of one cluster; empty if nothing differs.
+pub fn of(compared: &Compared) -> String {
+    let cluster = &compared.cluster;
+    let objects = compared
+        .objects
+        .iter()
+        .map(|object| of_object(cluster, object));
+    let reported = compared
+        .reported
+        .iter()
+        .map(|(id, fields)| of_report(cluster, id, fields));
+    objects.chain(reported).collect()
+}
+
+fn of_object(cluster: &str, object: &ObjectPreview) -> String {
+    let id = &object.id;
+    let [member, hub] =
+        [&object.member, &object.hub].map(|side| side.as_ref().unwrap_or(&Value::Null));
+    if between(id, hub, member).is_empty() {
+        return String::new();
+    }
+    let [before, after] = versions(id, member, hub);
+    unified((cluster, "live"), id, &before, &after)
+}
+
+/// A status has only the fields that differ, so each is a line.
+fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
+    let side = |value: fn(&PatchDetail) -> Option<&String>| -> String {
+        let lines = fields
+            .iter()
+            .filter_map(|field| Some(format!("{}: {}\n", line(&field.path), line(value(field)?))));
+        lines.collect()
+    };
+    let (before, after) = (
+        side(|of| of.value_in_member.as_ref()),
+        side(|of| of.value_in_hub.as_ref()),
+    );
+    // Values that are redacted or cut may read the same, and a text diff would drop them.
+    let range = |text: &str| format!("{},{}", usize::from(!text.is_empty()), text.lines().count());
+    let mut text = header((cluster, "reported"), id)
+        + &format!("@@ -{} +{} @@\n", range(&before), range(&after));
+    for (sign, side) in [("-", &before), ("+", &after)] {
+        text.extend(side.lines().flat_map(|line| [sign, line, "\n"]));
+    }
+    text
+}
+
+fn unified(source: (&str, &str), id: &ManifestId, before: &str, after: &str) -> String {
+    header(source, id)
+        + &TextDiff::from_lines(before, after)
+            .unified_diff()
+            .to_string()
+}
+
+/// Names an object as `kubectl diff` does.
+fn header((cluster, source): (&str, &str), id: &ManifestId) -> String {
+    let namespace = id.namespace.as_deref().unwrap_or_default();
+    let name = line(&[&id.group, &id.version, &id.kind, namespace, &id.name].join("."));
+    let name = name.trim_start_matches('.');
+    let (old, new) = (
+        format!("{source}/{cluster}/{name}"),
+        format!("hub/{cluster}/{name}"),
+    );
+    format!("diff -u -N {old} {new}\n--- {old}\n+++ {new}\n")
+}
+
+/// Shows removed lines in red, and added lines in green.
+pub fn coloured(diff: &str) -> String {
+    let colour = |line: &str| match line.chars().next() {
+        Some('-') => format!("\x1b[31m{line}\x1b[0m\n"),
+        Some('+') => format!("\x1b[32m{line}\x1b[0m\n"),
+        _ => format!("{line}\n"),
+    };
+    diff.lines().map(colour).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn id(kind: &str) -> ManifestId {
+        ManifestId {
+            version: "v1".into(),
+            kind: kind.into(),
+            namespace: Some("web".into()),
+            name: "a".into(),
+            ..ManifestId::default()
+        }
+    }
+
+    fn diff(kind: &str, member: Option<Value>, hub: Option<Value>) -> String {
+        let whole = |data| json!({"metadata": {"labels": {}}, "data": data});
+        let object = ObjectPreview {
+            id: id(kind),
+            member: member.map(whole),
+            hub: hub.map(whole),
+            ..ObjectPreview::default()
+        };
+        of_object("one", &object)
+    }
+
+    #[test]
+    fn a_change_is_a_unified_diff() {
+        let expected = "\
+diff -u -N live/one/v1.ConfigMap.web.a hub/one/v1.ConfigMap.web.a
+--- live/one/v1.ConfigMap.web.a
++++ hub/one/v1.ConfigMap.web.a
+@@ -1,6 +1,6 @@
+ apiVersion: v1
+ data:
+-  k: old
++  k: new
+ kind: ConfigMap
+ metadata:
+   name: a
+";
+        let data = |value: &str| Some(json!({"k": value}));
+        assert_eq!(diff("ConfigMap", data("old"), data("new")), expected);
+        assert_eq!(diff("ConfigMap", data("same"), data("same")), "");
+        assert_eq!(diff("ConfigMap", None, None), "");
+        assert!(diff("ConfigMap", None, data("new")).contains("+kind: ConfigMap"));
+        assert!(diff("ConfigMap", data("old"), None).contains("-kind: ConfigMap"));
+        assert!(!diff("ConfigMap", data("a\n\x1b[2J"), None).contains('\x1b'));
+    }
+
+    #[test]
+    fn secrets_show_only_which_keys_differ() {
+        let member = json!({"changed": "hidden1", "same": "hidden2"});
+        let hub = json!({"added": "hidden3", "changed": "hidden4", "same": "hidden2"});
+        let text = diff("Secret", Some(member), Some(hub.clone()));
+        for expected in [
+            "+  added: '***'",
+            "-  changed: '*** (before)'",
+            "+  changed: '*** (after)'",
+            "   same: '***'",
+        ] {
+            assert!(
+                text.lines().any(|line| line == expected),
+                "{expected}: {text}"
+            );
+        }
+        assert!(!(text + &diff("Secret", None, Some(hub))).contains("hidden"));
+    }
+
+    #[test]
+    fn reported_values_that_read_the_same_are_shown() {
+        let value = Some("(redacted)".to_owned());
+        let field = PatchDetail {
+            path: "/data/k".into(),
+            value_in_hub: value.clone(),
+            value_in_member: value,
+        };
+        let text = of_report("one", &id("Secret"), &[field]);
+        assert!(
+            text.ends_with("@@ -1,1 +1,1 @@\n-/data/k: (redacted)\n+/data/k: (redacted)\n"),
+            "{text}"
+        );
+    }
+}

@@ -1,0 +1,495 @@
+//! `windlass drain`: nothing new comes to a cluster, and what is there goes within the disruption budgets.
+//! The hub does the work; this asks for it, and tells how it goes and what stays.
+
+mod rights;
+mod survey;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use kube::api::ListParams;
+use kube::runtime::watcher;
+use kube::{Api, ResourceExt};
+use windlass_api::conditions::EvictionCondition;
+use windlass_api::eviction::{
+    ClusterResourcePlacementEviction as Eviction, EvictionRetry, EvictionSpec,
+};
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::Binding;
+use windlass_api::{Condition, ObjectKey, backoff, labels, names, text};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::placement::waiting::wait_reason;
+use windlass_rollout::is_over;
+use windlass_status::conditions::find;
+use windlass_status::digest::Digest;
+use windlass_views::table::line;
+
+use self::survey::{Item, Stays, Survey};
+use crate::flags::connection::HubConnection;
+use crate::flags::values;
+use crate::fleet::taint::cordon_taint;
+use crate::kubernetes::{connect, update, wait};
+use crate::terminal::stdio::print_line;
+
+/// How we appear in managedFields.
+const FIELD_MANAGER: &str = "windlass-drain";
+/// How often one looks at what the hub has said, at first and after news.
+const PERIOD: Duration = Duration::from_millis(500);
+/// How often while nothing happens.
+const LONGEST_PERIOD: Duration = Duration::from_secs(5);
+/// How often an eviction of one binding is made anew after one that has failed.
+const TRIES: u32 = 20;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Name of the cluster.
+    name: String,
+    #[command(flatten)]
+    hub: HubConnection,
+    /// Succeed even if placements that name their clusters (PickFixed) stay.
+    #[arg(long)]
+    ignore_fixed: bool,
+    /// Succeed even if ResourcePlacements stay: they can't be evicted.
+    #[arg(long)]
+    ignore_namespaced: bool,
+    /// How long to wait: 120, 120s or 2m. After that, the hub continues the drain; run the command again to follow
+    /// it.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    timeout: Duration,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let hub = connect::hub(args.hub.files(), FIELD_MANAGER).await?;
+    let until = clock::monotonic() + args.timeout;
+    let missing = rights::missing(&hub).await;
+    if !missing.is_empty() {
+        return Err(format!(
+            "nothing was changed, because you lack rights on the hub: {} (docs/examples/drain-rights.yaml has all \
+             rights that a drain needs)",
+            missing.join(", ")
+        )
+        .into());
+    }
+    let evictions = watch(&hub, until).await?;
+    let drain = Drain {
+        hub,
+        evictions,
+        cluster: args.name.clone(),
+        until,
+        args,
+    };
+    let result = match cordon(&drain.hub, &drain.cluster).await {
+        Ok(()) => drain.run().await,
+        refused => refused,
+    };
+    drain.evictions.stop();
+    result
+}
+
+async fn cordon(hub: &Writer, name: &str) -> Result<(), Failure> {
+    let mark = |cluster: &mut MemberCluster| {
+        let taints = cluster.spec.taints.get_or_insert_default();
+        let is_new = !taints.contains(&cordon_taint());
+        if is_new {
+            taints.push(cordon_taint());
+        }
+        is_new
+    };
+    let cluster = update::change(hub, None, name, mark)
+        .await
+        .map_err(|error| api_failure("tainting the MemberCluster", &error))?;
+    let cluster = cluster.ok_or_else(|| format!("{name} is not in the fleet"))?;
+    if cluster.metadata.deletion_timestamp.is_some() {
+        return Err(format!("{name} is leaving the fleet, so it can't be drained").into());
+    }
+    print_line(&format!(
+        "{name} is cordoned: nothing new is placed there (taint {}={}:NoSchedule)",
+        labels::CORDON_KEY,
+        labels::CORDON_VALUE
+    ));
+    Ok(())
+}
+
+/// The evictions, as they change.
+async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
+    let api: Api<Eviction> = Api::all(hub.client().clone());
+    let cache = Cache::start(
+        "drain",
+        api,
+        watcher::Config::default(),
+        CacheOptions::default(),
+    );
+    let silence = Some("no answer in time");
+    wait::first_answer(&cache, "watching evictions", until, silence).await?;
+    Ok(cache)
+}
+
+/// How one placement fares.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Step {
+    /// Its eviction is not decided yet.
+    Asked,
+    /// Its eviction waits; why.
+    Waits(String),
+    /// Its binding goes; what that waits for.
+    Goes(Option<String>),
+    /// The same without an eviction: its removal had already begun.
+    Leaves(Option<String>),
+    /// It is not on the cluster any more.
+    Gone,
+    /// Nothing comes of its eviction; why.
+    Failed(String),
+}
+
+struct Drain {
+    hub: Writer,
+    evictions: Cache<Eviction>,
+    cluster: String,
+    until: Instant,
+    args: Args,
+}
+
+impl Drain {
+    async fn run(&self) -> Result<(), Failure> {
+        let mut evicted = BTreeSet::new();
+        let mut stays: Vec<Stays>;
+        loop {
+            let survey = self.survey().await?;
+            stays = survey.stays;
+            let (back, new): (Vec<_>, Vec<_>) = survey
+                .items
+                .into_iter()
+                .partition(|item| evicted.contains(&item.placement));
+            stays.extend(back.iter().map(|item| Stays::back(&item.placement)));
+            if new.is_empty() {
+                break;
+            }
+            let failed = self.evict(&new).await?;
+            evicted.extend(new.into_iter().map(|item| item.placement));
+            if !failed.is_empty() {
+                stays.extend(failed);
+                break;
+            }
+        }
+        self.print_summary(evicted.len(), &stays)
+    }
+
+    async fn survey(&self) -> Result<Survey, Failure> {
+        let taint = cordon_taint();
+        let inspect = || survey::inspect(&self.hub, &self.cluster, &taint);
+        self.insist("listing what is placed on the cluster", inspect)
+            .await
+    }
+
+    /// Does something that the API server may be away for, as long as there is time.
+    async fn insist<T>(
+        &self,
+        doing: &str,
+        act: impl AsyncFnMut() -> Result<T, ApiError>,
+    ) -> Result<T, Failure> {
+        let passes = |error: &ApiError| matches!(error, ApiError::Transient { .. });
+        let done = wait::retry(self.until, PERIOD, passes, act);
+        match tokio::time::timeout_at(self.until, done).await {
+            Ok(done) => done.map_err(|error| api_failure(doing, &error)),
+            Err(_) => {
+                let limit = self.args.timeout.as_secs();
+                Err(format!("{doing} took longer than {limit} s").into())
+            }
+        }
+    }
+
+    /// Has the items evicted, and waits for that. Those that nothing comes of.
+    async fn evict(&self, items: &[Item]) -> Result<Vec<Stays>, Failure> {
+        for item in items.iter().filter(|item| item.evict) {
+            if item.tolerates {
+                print_line(&format!(
+                    "{}: tolerates the taint, so it may return to {}",
+                    item.placement, self.cluster
+                ));
+            }
+            let doing = format!("evicting {}", item.placement);
+            self.insist(&doing, || self.ask(item)).await?;
+        }
+        let mut reported: BTreeMap<&str, Step> = BTreeMap::new();
+        let mut idle_rounds = 0;
+        loop {
+            let mut has_changed = false;
+            for item in items {
+                if matches!(
+                    reported.get(item.placement.as_str()),
+                    Some(Step::Gone | Step::Failed(_))
+                ) {
+                    continue;
+                }
+                let step = match self.step(item).await {
+                    Ok(step) => step,
+                    // The hub's API server may be away for a moment.
+                    Err(error) if error.is_outage() => continue,
+                    Err(error) => return Err(api_failure("reading a binding", &error)),
+                };
+                if reported.get(item.placement.as_str()) != Some(&step) {
+                    // That it has only just been asked is no news.
+                    if step != Step::Asked {
+                        print_line(&format!("{}: {}", item.placement, describe(&step)));
+                    }
+                    reported.insert(&item.placement, step);
+                    has_changed = true;
+                }
+            }
+            let over = |item: &&Item| {
+                matches!(
+                    reported.get(item.placement.as_str()),
+                    Some(Step::Gone | Step::Failed(_))
+                )
+            };
+            let left: Vec<&Item> = items.iter().filter(|item| !over(item)).collect();
+            if left.is_empty() {
+                break;
+            }
+            if clock::monotonic() >= self.until {
+                return Err(self.out_of_time(&left, &reported));
+            }
+            idle_rounds = if has_changed { 0 } else { idle_rounds + 1 };
+            let pause = backoff::delay(PERIOD, idle_rounds, LONGEST_PERIOD);
+            clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
+        }
+        let failed = |item: &Item| match reported.get(item.placement.as_str()) {
+            Some(Step::Failed(why)) => Some(Stays::failed(&item.placement, why)),
+            _ => None,
+        };
+        Ok(items.iter().filter_map(failed).collect())
+    }
+
+    /// Sees to it that there is an eviction of an item that is not over, or has done its work: one that an
+    /// earlier run has made, or a new one.
+    async fn ask(&self, item: &Item) -> Result<(), ApiError> {
+        for name in names_of(item, &self.cluster) {
+            let known = match self.evictions.get(&ObjectKey::cluster(&name)) {
+                Some(known) => known,
+                None => match self.hub.create(&self.eviction(&name, item)).await {
+                    Ok(made) => {
+                        self.evictions.observe(made);
+                        return Ok(());
+                    }
+                    Err(ApiError::AlreadyExists(_)) => {
+                        let Some(live) = self.hub.get::<Eviction>(None, &name).await? else {
+                            continue;
+                        };
+                        self.evictions.observe(live.clone());
+                        live.into()
+                    }
+                    Err(error) => return Err(error),
+                },
+            };
+            if !has_failed(&known) {
+                return Ok(());
+            }
+        }
+        Ok(())
+    }
+
+    fn eviction(&self, name: &str, item: &Item) -> Eviction {
+        let spec = EvictionSpec {
+            placement_name: item.placement.clone(),
+            cluster_name: self.cluster.clone(),
+            retry: Some(EvictionRetry::WhenAllowed),
+        };
+        Eviction::new(name, spec)
+    }
+
+    async fn step(&self, item: &Item) -> Result<Step, ApiError> {
+        let eviction = names_of(item, &self.cluster)
+            .filter_map(|name| self.evictions.get(&ObjectKey::cluster(&name)))
+            .last();
+        let is_over = !item.evict || eviction.as_deref().is_none_or(is_over);
+        if let Some(eviction) = eviction.as_deref().filter(|_| !is_over) {
+            return Ok(of_open(eviction));
+        }
+        let Some(live) = self.live(item).await? else {
+            return Ok(Step::Gone);
+        };
+        let waits = wait_reason(&live).map(str::to_owned);
+        match eviction.as_deref() {
+            _ if !item.evict => Ok(Step::Leaves(waits)),
+            Some(eviction) if !has_failed(eviction) => Ok(Step::Goes(waits)),
+            Some(eviction) => Ok(Step::Failed(message(eviction))),
+            None => Ok(Step::Failed("its eviction was deleted".to_owned())),
+        }
+    }
+
+    /// The binding of an item, as long as it is the same one.
+    async fn live(&self, item: &Item) -> Result<Option<Binding>, ApiError> {
+        let ObjectKey { namespace, name } = &item.binding;
+        let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
+        // The rights of a drain include only `list` for ResourceBindings.
+        let params = ListParams::default().fields(&format!("metadata.name={name}"));
+        let live = api.list(&params).await.map_err(ApiError::from_kube)?;
+        let live = live.items.into_iter().next();
+        Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid)))
+    }
+
+    fn out_of_time(&self, left: &[&Item], reported: &BTreeMap<&str, Step>) -> Failure {
+        let mut text = format!(
+            "{} was not drained within {} s:",
+            self.cluster,
+            self.args.timeout.as_secs()
+        );
+        for item in left {
+            let step = reported.get(item.placement.as_str());
+            let why = step.map_or_else(|| "not checked yet".to_owned(), describe);
+            text.push_str(&format!("\n  {}: {why}", item.placement));
+        }
+        text.push_str(&format!(
+            "\nThe hub continues the drain. To follow it, run this command again. To cancel it, delete the waiting \
+             evictions (kubectl get crpe{flags}, kubectl delete crpe NAME{flags}), and run: windlass uncordon {}{flags}",
+            self.cluster,
+            flags = suggest::flags()
+        ));
+        text.into()
+    }
+
+    fn print_summary(&self, evicted: usize, stays: &[Stays]) -> Result<(), Failure> {
+        let cluster = &self.cluster;
+        let evicted = text::count(evicted, "placement");
+        let is_relevant = |stays: &&Stays| !stays.is_ignored(&self.args);
+        if stays.is_empty() {
+            print_line(&format!(
+                "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \
+                 uncordon {cluster}"
+            ));
+            return Ok(());
+        }
+        let mut text = format!("{evicted} evicted from {cluster}; still there:");
+        for stays in stays {
+            text.push_str(&format!("\n  {}", stays.describe(cluster)));
+        }
+        text.push_str(&format!(
+            "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims and \
+             their data."
+        ));
+        if stays.iter().any(|stays| is_relevant(&stays)) {
+            return Err(text.into());
+        }
+        print_line(&text);
+        Ok(())
+    }
+}
+
+/// Names of the evictions of an item, in the order in which they are tried. They follow from the binding, so
+/// that a later run goes on with them, and one that has come back is evicted anew.
+fn names_of(item: &Item, cluster: &str) -> impl Iterator<Item = String> {
+    (0..TRIES).map(move |number| {
+        let unique = Digest::of_bytes(format!("{}/{number}", item.uid).as_bytes()).to_string();
+        names::drain_eviction(&item.placement, cluster, &unique[..8])
+    })
+}
+
+fn condition(eviction: &Eviction, type_: EvictionCondition) -> Option<&Condition> {
+    let conditions = eviction.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, type_.as_str())
+}
+
+/// Whether nothing comes of an eviction: it is not valid, or was not allowed and does not wait.
+fn has_failed(eviction: &Eviction) -> bool {
+    [EvictionCondition::Valid, EvictionCondition::Executed]
+        .into_iter()
+        .filter_map(|type_| condition(eviction, type_))
+        .any(|condition| condition.status == "False")
+}
+
+/// How an eviction stands that is not over.
+fn of_open(eviction: &Eviction) -> Step {
+    let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
+    match condition(eviction, EvictionCondition::Executed) {
+        Some(condition) if noted.is_none() => Step::Waits(condition.message.clone()),
+        _ => Step::Asked,
+    }
+}
+
+/// Why nothing comes of an eviction.
+fn message(eviction: &Eviction) -> String {
+    let reported = condition(eviction, EvictionCondition::Executed)
+        .or_else(|| condition(eviction, EvictionCondition::Valid));
+    reported
+        .map(|condition| condition.message.clone())
+        .unwrap_or_default()
+}
+
+fn describe(step: &Step) -> String {
+    line(&match step {
+        Step::Asked => "the hub has not processed its eviction yet; is the hub running?".to_owned(),
+        Step::Waits(why) => format!("waiting: {why}"),
+        Step::Goes(None) => "evicted, and is being deleted".to_owned(),
+        Step::Goes(Some(problem)) => format!("evicted; {problem}"),
+        Step::Leaves(None) => "is being removed".to_owned(),
+        Step::Leaves(Some(problem)) => format!("is being removed; {problem}"),
+        Step::Gone => "gone".to_owned(),
+        Step::Failed(why) => format!("not evicted: {why}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_rollout::is_over;
+
+    use super::*;
+
+    fn eviction(conditions: &[(&str, &str)], evicting: Option<&str>) -> Eviction {
+        let list: Vec<_> = conditions
+            .iter()
+            .map(|(type_, status)| {
+                json!({ "type": type_, "status": status, "reason": "R", "message": "m",
+                        "lastTransitionTime": "2026-01-01T00:00:00Z" })
+            })
+            .collect();
+        serde_json::from_value(json!({
+            "metadata": { "name": "e" }, "spec": { "placementName": "web", "clusterName": "east" },
+            "status": { "conditions": list, "evicting": evicting },
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn how_an_eviction_stands() {
+        let waits = Step::Waits("m".to_owned());
+        let (valid, unknown) = (("Valid", "True"), ("Executed", "Unknown"));
+        for (conditions, evicting, expected) in [
+            (&[][..], None, Some(Step::Asked)),
+            (&[valid, unknown], None, Some(waits)),
+            (&[valid, unknown], Some("u"), Some(Step::Asked)),
+            (&[valid, ("Executed", "True")], Some("u"), None),
+            (&[valid, ("Executed", "False")], None, None),
+            (&[("Valid", "False")], None, None),
+        ] {
+            let eviction = eviction(conditions, evicting);
+            let open = (!is_over(&eviction)).then(|| of_open(&eviction));
+            assert_eq!(open, expected, "{conditions:?}");
+        }
+        assert!(has_failed(&eviction(&[valid, ("Executed", "False")], None)));
+        assert!(!has_failed(&eviction(&[valid, ("Executed", "True")], None)));
+    }
+
+    #[test]
+    fn a_later_run_finds_the_evictions_of_an_earlier_one() {
+        let item = |uid: &str| Item {
+            placement: "web".to_owned(),
+            binding: ObjectKey::cluster("b"),
+            uid: uid.to_owned(),
+            evict: true,
+            tolerates: false,
+        };
+        let names = |uid: &str| names_of(&item(uid), "east").collect::<Vec<_>>();
+        assert_eq!(names("u"), names("u"));
+        assert!(names("u")[0].starts_with("drain-eviction-web-east-"));
+        let all: BTreeSet<_> = names("u").into_iter().chain(names("v")).collect();
+        assert_eq!(
+            all.len(),
+            2 * TRIES as usize,
+            "one that has come back has others"
+        );
+    }
+}

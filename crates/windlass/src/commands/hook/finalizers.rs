@@ -1,0 +1,151 @@
+//! Removes what only a running hub would remove: its finalizers, and the readiness of placements.
+
+use futures::{StreamExt, TryStreamExt, stream};
+use kube::api::{ApiResource, DynamicObject};
+use kube::{Api, ResourceExt};
+use windlass_aggregator::readiness;
+use windlass_api::addon::Addon;
+use windlass_api::member::MemberCluster;
+use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
+use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
+use windlass_api::{ObjectKey, finalizers, labels};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Propagation, Writer, clock};
+
+use super::{POLL_INTERVAL, TIMEOUT};
+use crate::kubernetes::wait;
+use crate::terminal::list_watch::scopes;
+use crate::terminal::stdio::print_line;
+
+/// Objects that are changed at the same time. A large fleet has many bindings.
+const PARALLEL: usize = 32;
+/// All finalizers that the hub removes when it runs. Those of Works belong to the members' agents.
+const FINALIZERS: [&str; 9] = [
+    labels::ADDON_FINALIZER,
+    labels::MEMBER_FINALIZER,
+    labels::OVERRIDE_FINALIZER,
+    labels::PLACEMENT_FINALIZER,
+    labels::PROFILE_FINALIZER,
+    labels::RUN_FINALIZER,
+    labels::SCHEDULER_BINDING_FINALIZER,
+    labels::SCHEDULER_FINALIZER,
+    labels::WORK_FINALIZER,
+];
+
+/// The hub that runs next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Successor {
+    None,
+    /// It uses the same finalizers on all kinds that it knows.
+    KubeFleet,
+}
+
+pub async fn remove(hub: &Writer, successor: Successor) -> Result<(), Failure> {
+    let mut kinds = vec![ApiResource::erase::<Addon>(&())];
+    if successor == Successor::None {
+        kinds.extend(
+            [
+                scopes::<UpdateRun>(""),
+                scopes::<Placement>(""),
+                scopes::<Binding>(""),
+            ]
+            .concat(),
+        );
+        kinds.push(ApiResource::erase::<ClusterResourceOverride>(&()));
+        kinds.push(ApiResource::erase::<ResourceOverride>(&()));
+        kinds.push(ApiResource::erase::<MemberCluster>(&()));
+    }
+    for kind in &kinds {
+        let removed = remove_of_kind(hub, kind).await;
+        removed.map_err(|error| {
+            api_failure(
+                &format!("removing the finalizers of {}", kind.plural),
+                &error,
+            )
+        })?;
+    }
+    for scope in Scope::BOTH {
+        let cleared = with_retries(async || clear_readiness(hub, scope).await).await;
+        cleared.map_err(|error| api_failure("removing the condition Ready", &error))?;
+    }
+    Ok(())
+}
+
+async fn remove_of_kind(hub: &Writer, kind: &ApiResource) -> Result<(), ApiError> {
+    let api: Api<DynamicObject> = Api::all_with(hub.client().clone(), kind);
+    let mut held = with_retries(async || objects::list_metadata(&api).await).await?;
+    held.retain(|object| FINALIZERS.iter().any(|name| finalizers::has(object, name)));
+    let keys: Vec<ObjectKey> = held
+        .into_iter()
+        .map(|object| ObjectKey::of(&object))
+        .collect();
+    let count = keys.len();
+    let each = |key| with_retries(async move || release(hub, kind, &key).await);
+    stream::iter(keys)
+        .map(Ok)
+        .try_for_each_concurrent(PARALLEL, each)
+        .await?;
+    print_line(&format!(
+        "removed the finalizers of {count} {}",
+        kind.plural
+    ));
+    Ok(())
+}
+
+async fn release(hub: &Writer, kind: &ApiResource, key: &ObjectKey) -> Result<(), ApiError> {
+    let namespace = Some(key.namespace.as_str()).filter(|name| !name.is_empty());
+    let read = async || {
+        let found = hub.get_dyn(kind, namespace, &key.name).await?;
+        found.ok_or_else(|| ApiError::NotFound(key.to_string()))
+    };
+    let mut object = read().await?;
+    if object.metadata.deletion_timestamp.is_some() {
+        // The hub may have held this deletion on purpose. Without this step, the garbage collector would delete the
+        // object's Works, and agents would delete the apps.
+        hub.delete_dyn(
+            kind,
+            namespace,
+            &key.name,
+            object.uid().as_deref(),
+            Propagation::Orphan,
+        )
+        .await?;
+        object = read().await?;
+    }
+    finalizers::remove(&mut object, &FINALIZERS);
+    hub.replace_dyn(kind, &object).await.map(drop)
+}
+
+/// Another hub would keep these conditions without updating them.
+async fn clear_readiness(hub: &Writer, scope: Scope) -> Result<(), ApiError> {
+    let api: Api<Placement> = Api::all_with(hub.client().clone(), &scope);
+    let found = once::list(&api, None).await?;
+    objects::warn_unreadable(&found.unreadable);
+    for mut placement in found.objects {
+        let Some(status) = placement
+            .status
+            .as_mut()
+            .filter(|status| status.observed_generation > Some(0))
+        else {
+            continue;
+        };
+        readiness::clear(status);
+        match hub.replace_status(&placement).await {
+            Ok(_) | Err(ApiError::NotFound(_)) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// Retries after conflicts and outages. A missing kind or object needs no work.
+async fn with_retries<T: Default>(
+    attempt: impl AsyncFnMut() -> Result<T, ApiError>,
+) -> Result<T, ApiError> {
+    let passes = |error: &ApiError| error.is_outage() || matches!(error, ApiError::Conflict(_));
+    match wait::retry(clock::monotonic() + TIMEOUT, POLL_INTERVAL, passes, attempt).await {
+        Err(ApiError::NotFound(_)) => Ok(T::default()),
+        result => result,
+    }
+}

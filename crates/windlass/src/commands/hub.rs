@@ -1,0 +1,29 @@
+//! `windlass hub`: runs the hub until it gets a signal.
+
+use windlass_client::Failure;
+use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::signals::shutdown_signal;
+
+pub use crate::serve::hub::Args;
+use crate::serve::hub::options;
+use crate::serve::{log, otlp};
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    log::start(args.log_format, &args.log_level)?;
+    for warning in args.without_effect.warnings() {
+        tracing::warn!("{warning}");
+    }
+    let collector = args.otlp_endpoint.as_ref();
+    let collector = collector.filter(|_| !otlp::is_turned_off(|name| std::env::var(name).ok()));
+    let _exporter = collector.map(otlp::export).transpose()?;
+    let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
+    let options = options(args)?;
+    let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
+    let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
+    let hub = windlass_hub::run_in_context(options, context.as_deref(), shutdown_signal()?);
+    tokio::select! {
+        biased;
+        ended = hub => Ok(ended?),
+        never = dashboard => match never {},
+    }
+}

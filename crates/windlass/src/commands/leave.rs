@@ -1,0 +1,353 @@
+//! `windlass leave`: the hub does the work; this command asks for it and reports the progress.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::{Api, ResourceExt};
+use parking_lot::Mutex;
+use windlass_api::member::{Leaving, MemberCluster};
+use windlass_api::{ObjectKey, labels};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::{Cache, Change, Writer, clock};
+use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
+
+use crate::flags::connection::HubConnection;
+use crate::flags::values;
+use crate::fleet::cleanup::clean_up;
+use crate::kubernetes::{connect, update, wait};
+use crate::terminal::stdio::print_line;
+
+/// How often to check for new messages from the hub.
+const PERIOD: Duration = Duration::from_millis(250);
+/// How long the hub's API server may take to answer the watch.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Name of the cluster.
+    name: String,
+    #[command(flatten)]
+    hub: HubConnection,
+    /// Also delete what the hub created on the cluster, including claims and their data. What was there before stays.
+    #[arg(long)]
+    purge: bool,
+    /// Don't wait for a cluster that can't be reached: what runs there is left behind and listed. Without this flag,
+    /// the hub waits for its --force-delete-wait-time.
+    #[arg(long)]
+    force: bool,
+    /// Succeed if the cluster is not in the fleet, for example because it has already left.
+    #[arg(long)]
+    ignore_not_found: bool,
+    /// How long to wait: 120, 120s or 2m.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    timeout: Duration,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    values::warn_if_set("purge", args.purge);
+    values::warn_if_set("force", args.force);
+    let hub = connect::hub(args.hub.files(), "windlass-leave").await?;
+    let marks = |cluster: &mut MemberCluster| {
+        let purge = args.purge && update::annotate(cluster, labels::PURGE, "true");
+        let force = args.force && update::annotate(cluster, labels::FORCE_LEAVE, "true");
+        purge || force
+    };
+    let cluster = update::change(&hub, None, &args.name, marks)
+        .await
+        .map_err(|e| api_failure("updating the MemberCluster", &e))?;
+    let Some(cluster) = cluster else {
+        let absent = format!("{} is not in the fleet", args.name);
+        if !args.ignore_not_found {
+            return Err(absent.into());
+        }
+        print_line(&absent);
+        return Ok(());
+    };
+    let watch = LeaveWatch::start(&hub, &cluster).await?;
+    hub.delete(&cluster)
+        .await
+        .map_err(|error| api_failure("deleting the MemberCluster", &error))?;
+    let clean = watch.until_gone(&args.name, args.timeout).await?;
+    let found = watch.found();
+    if found.is_the_hub {
+        print_line(&format!(
+            "{} has left; it is the hub's own cluster, so no placed object was changed or deleted. AppliedWorks may \
+             still own the objects that the hub places, and would delete them if they were deleted. To release the \
+             objects:\n  kubectl delete appliedworks --all --cascade=orphan{}",
+            args.name,
+            suggest::flags()
+        ));
+        return Ok(());
+    }
+    if found.is_elsewhere {
+        print_line(&format!(
+            "{} has left this hub; another hub manages it, and nothing was changed there",
+            args.name
+        ));
+        return Ok(());
+    }
+    if let Some((false, message)) = found.kept {
+        let name = &args.name;
+        return Err(format!(
+            "{name} has left, but some objects there are not as expected: {message}"
+        )
+        .into());
+    }
+    print_line(&summary(&args.name, args.purge, clean));
+    if let Some((_, message)) = found.kept {
+        print_line(&format!("Checked on the cluster: {message}"));
+    }
+    Ok(())
+}
+
+/// What the hub found on the cluster before it let go of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Found {
+    /// Another hub manages the cluster.
+    is_elsewhere: bool,
+    /// The cluster is the hub's own.
+    is_the_hub: bool,
+    /// Whether what was placed is there, in words.
+    kept: Option<(bool, String)>,
+}
+
+impl Found {
+    fn of(cluster: &MemberCluster) -> Self {
+        let conditions = cluster
+            .status
+            .as_ref()
+            .and_then(|s| s.conditions.as_deref());
+        let find = |type_: &str| {
+            let mut all = conditions.unwrap_or_default().iter();
+            all.find(|condition| condition.type_ == type_)
+        };
+        let kept =
+            find(RELEASED).map(|reported| (reported.status == "True", reported.message.clone()));
+        Self {
+            is_elsewhere: find(CLAIMED).is_some_and(|reported| reported.status == "False"),
+            is_the_hub: is_the_hub(cluster),
+            kept,
+        }
+    }
+}
+
+/// Collects the hub's messages about a leaving cluster. Polling would miss the last one, because the hub deletes
+/// the MemberCluster right after it.
+struct LeaveWatch {
+    cache: Cache<MemberCluster>,
+    key: ObjectKey,
+    uid: Option<String>,
+    messages: Arc<Mutex<Vec<(Leaving, String)>>>,
+    found: Arc<Mutex<Found>>,
+}
+
+impl LeaveWatch {
+    /// Starts the watch. It records every message from now on.
+    async fn start(hub: &Writer, cluster: &MemberCluster) -> Result<Self, Failure> {
+        let messages = Arc::<Mutex<Vec<(Leaving, String)>>>::default();
+        let found = Arc::<Mutex<Found>>::default();
+        let (recorded, seen, uid) = (Arc::clone(&messages), Arc::clone(&found), cluster.uid());
+        let on_change = move |change: &Change<MemberCluster>| {
+            let live = change.new.as_deref().filter(|live| live.uid() == uid);
+            if let Some(live) = live {
+                *seen.lock() = Found::of(live);
+            }
+            let mut messages = recorded.lock();
+            if let Some(status) = live.and_then(leave_status)
+                && messages.last() != Some(&status)
+            {
+                messages.push(status);
+            }
+        };
+        let name = cluster.name_any();
+        let api = Api::all(hub.client().clone());
+        let watch = Self {
+            cache: wait::watch_one("leave", api, &name, on_change),
+            key: ObjectKey::cluster(name),
+            uid: cluster.uid(),
+            messages,
+            found,
+        };
+        let until = clock::monotonic() + WATCH_TIMEOUT;
+        wait::first_answer(&watch.cache, "watching the MemberCluster", until, None).await?;
+        Ok(watch)
+    }
+
+    /// Prints the hub's messages until this cluster is gone. A later cluster of the same name does not count.
+    /// Returns whether nothing was left behind.
+    async fn until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
+        let until = clock::monotonic() + timeout;
+        let (mut passed_on, mut gives_up) = (0, false);
+        let left = wait::poll(until, PERIOD, async || {
+            // In this order: once it is gone, everything was said.
+            let gone = self.is_gone();
+            let messages = self.messages.lock().clone();
+            for (how, message) in &messages[passed_on..] {
+                // Of a cluster that is given up, one line is enough.
+                match how {
+                    Leaving::Left => print_line(message),
+                    Leaving::LeftBehind if gives_up => {}
+                    Leaving::LeftBehind => print_line(&shortened(message)),
+                }
+                gives_up |= *how == Leaving::LeftBehind;
+            }
+            passed_on = messages.len();
+            if gone {
+                return Ok(Some(messages.iter().all(|(how, _)| *how == Leaving::Left)));
+            }
+            // The hub's API server may be away for a moment; the deletion goes on without us.
+            match self.cache.failure().filter(|error| !error.is_outage()) {
+                Some(error) => Err(api_failure("watching the MemberCluster", &error)),
+                None => Ok(None),
+            }
+        });
+        left.await?.ok_or_else(|| {
+            let messages = self.messages.lock();
+            let last = messages.last().map(|(_, message)| message.as_str());
+            still_there(name, timeout, last).into()
+        })
+    }
+
+    fn found(&self) -> Found {
+        self.found.lock().clone()
+    }
+
+    fn is_gone(&self) -> bool {
+        let is_it = |live: Arc<MemberCluster>| live.uid() == self.uid;
+        self.cache.is_synced() && !self.cache.get(&self.key).is_some_and(is_it)
+    }
+}
+
+/// The state and message of a leaving cluster; none until the hub reports them.
+fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    let joined = conditions
+        .iter()
+        .find(|condition| condition.type_ == "Joined")?;
+    let how = Leaving::of(&joined.reason).filter(|_| joined.status == "False")?;
+    Some((how, joined.message.clone()))
+}
+
+/// The first of what a message lists, and how much more there is.
+fn shortened(message: &str) -> String {
+    let mut parts = message.split("; ");
+    let first: Vec<&str> = parts.by_ref().take(2).collect();
+    match parts.count() {
+        0 => message.to_owned(),
+        more => format!("{}; and {more} more", first.join("; ")),
+    }
+}
+
+fn summary(name: &str, purge: bool, clean: bool) -> String {
+    if !clean {
+        return format!(
+            "{name} has left, but the placed objects are left behind. If the cluster comes back, you can join it \
+             again. If you don't, and no other hub manages it, clean up on {name} with:\n{}",
+            clean_up()
+        );
+    }
+    let placed = if purge {
+        "every object that the hub created there was deleted; objects that it took over stay, without an owner"
+    } else {
+        "every placed object keeps running, without an owner"
+    };
+    format!("{name} has left; {placed}\nThe hub no longer has rights there")
+}
+
+fn still_there(name: &str, timeout: Duration, last: Option<&str>) -> String {
+    let why = last.unwrap_or("the hub has not started on it yet; is the hub running?");
+    let flags = suggest::flags();
+    format!(
+        "{name} has not left within {} s: {why}\nThe hub keeps trying; to check again: windlass leave {name} \
+         --ignore-not-found{flags}\n\
+         If the cluster will not come back: windlass leave {name} --force{flags}",
+        timeout.as_secs()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn cluster(type_: &str, status: &str, reason: &str) -> MemberCluster {
+        let condition = json!({ "type": type_, "status": status, "reason": reason, "message": "m",
+                                "lastTransitionTime": "2026-01-01T00:00:00Z" });
+        serde_json::from_value(json!({
+            "metadata": { "name": "a" }, "spec": { "identity": { "kind": "User", "name": "u" } },
+            "status": { "conditions": [condition] },
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn only_words_about_leaving_are_passed_on() {
+        for (reason, how) in [
+            ("MemberClusterLeft", Leaving::Left),
+            ("MemberClusterLeftBehind", Leaving::LeftBehind),
+        ] {
+            let recorded = leave_status(&cluster("Joined", "False", reason));
+            assert_eq!(recorded, Some((how, "m".to_owned())), "{reason}");
+        }
+        for (type_, status, reason) in [
+            ("Joined", "True", "MemberClusterJoined"),
+            ("Joined", "False", "Other"),
+            ("Healthy", "False", "MemberClusterLeft"),
+        ] {
+            assert_eq!(
+                leave_status(&cluster(type_, status, reason)),
+                None,
+                "{type_} {status} {reason}"
+            );
+        }
+        assert_eq!(leave_status(&MemberCluster::default()), None);
+    }
+
+    #[test]
+    fn what_the_hub_found_is_passed_on() {
+        assert_eq!(Found::of(&MemberCluster::default()), Found::default());
+        assert!(Found::of(&cluster("Claimed", "False", "R")).is_elsewhere);
+        assert!(!Found::of(&cluster("Claimed", "True", "R")).is_elsewhere);
+        for (status, kept) in [("True", true), ("False", false)] {
+            let found = Found::of(&cluster("Released", status, "R"));
+            assert_eq!(found.kept, Some((kept, "m".to_owned())));
+        }
+    }
+
+    #[test]
+    fn the_last_words_are_true() {
+        let text = summary("a", false, true);
+        assert!(
+            text.contains("keeps running") && text.contains("no longer has rights"),
+            "{text}"
+        );
+        assert!(summary("a", true, true).contains("was deleted; objects that it took over stay"));
+        for purge in [false, true] {
+            let text = summary("a", purge, false);
+            assert!(
+                text.contains("left behind") && text.contains("kubectl delete"),
+                "{text}"
+            );
+            assert!(
+                !text.contains("was deleted") && !text.contains("no longer has rights"),
+                "{text}"
+            );
+        }
+        let text = still_there("a", Duration::from_secs(5), None);
+        assert!(
+            text.contains("within 5 s: the hub has not started on it") && text.contains("--force"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn a_long_list_is_counted() {
+        for (message, expected) in [
+            ("Left; a: b", "Left; a: b"),
+            ("Left behind: a; b; c; d", "Left behind: a; b; and 2 more"),
+        ] {
+            assert_eq!(shortened(message), expected);
+        }
+    }
+}

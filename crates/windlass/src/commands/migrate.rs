@@ -1,0 +1,333 @@
+//! `windlass migrate`: the hub does the work; this asks for it and tells what it waits for.
+
+use std::time::Duration;
+
+use clap::ValueEnum;
+use kube::ResourceExt;
+use windlass_api::labels;
+use windlass_api::member::{Identity, MemberCluster};
+use windlass_api::names::member_namespace;
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::{Writer, clock};
+
+use crate::flags::connection::{HubConnection, MemberConnection};
+use crate::flags::values;
+use crate::fleet::join::address::AddressFlags;
+use crate::fleet::join::claim::Joining;
+use crate::fleet::join::identity::Candidate;
+use crate::fleet::join::{self, register};
+use crate::kubernetes::{connect, update, wait};
+use crate::terminal::stdio::print_line;
+
+/// How we appear in managedFields.
+const FIELD_MANAGER: &str = "windlass-migrate";
+/// How often one looks at what the hub has said.
+const PERIOD: Duration = Duration::from_millis(500);
+/// Condition with what the hub waits for.
+const MIGRATING: &str = "Migrating";
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Name of the cluster.
+    name: String,
+    /// Who delivers to the cluster: the hub (push) or an agent on the cluster (pull).
+    #[arg(long, env = "WINDLASS_TO", value_enum)]
+    to: Mode,
+    #[command(flatten)]
+    hub: HubConnection,
+    #[command(flatten)]
+    member: MemberConnection,
+    #[command(flatten)]
+    address: AddressFlags,
+    /// With --to push: rights of the hub on the member, as in windlass join.
+    #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
+    rights: String,
+    /// With --to push: take over a cluster that another hub manages, as in windlass join.
+    #[arg(long)]
+    take_over: bool,
+    /// With --to push: deliver to this cluster although the name belongs to another one, as in windlass join.
+    #[arg(long)]
+    replace: bool,
+    /// With --to pull: the agent's identity on the hub: User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME.
+    #[arg(long, env = "WINDLASS_AGENT", value_parser = identity, required_if_eq("to", "pull"))]
+    agent: Option<Identity>,
+    /// How long to wait: 120, 120s or 2m.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    timeout: Duration,
+}
+
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        match self.to {
+            Mode::Push => self.member.require(),
+            Mode::Pull => Ok(()),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Mode {
+    /// The hub delivers.
+    Push,
+    /// An agent delivers.
+    Pull,
+}
+
+impl Mode {
+    fn value(self) -> &'static str {
+        match self {
+            Self::Push => labels::DELIVERY_PUSH,
+            Self::Pull => labels::DELIVERY_PULL,
+        }
+    }
+
+    fn of(cluster: &MemberCluster) -> Self {
+        match cluster.annotations().get(labels::DELIVERY) {
+            Some(mode) if mode == labels::DELIVERY_PUSH => Self::Push,
+            _ => Self::Pull,
+        }
+    }
+}
+
+/// Reads who an agent is.
+fn identity(text: &str) -> Result<Identity, String> {
+    let what = "use User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME";
+    let (kind, name) = text.split_once(':').ok_or(what)?;
+    let (namespace, name) = match (kind, name.split_once('/')) {
+        ("ServiceAccount", Some((namespace, name))) if !namespace.is_empty() => {
+            (Some(namespace.to_owned()), name)
+        }
+        ("User" | "Group", _) => (None, name),
+        _ => return Err(what.to_owned()),
+    };
+    if name.is_empty() {
+        return Err(what.to_owned());
+    }
+    Ok(Identity {
+        api_group: None,
+        kind: kind.to_owned(),
+        name: name.to_owned(),
+        namespace,
+    })
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    values::warn_if_set("take-over", args.take_over);
+    values::warn_if_set("replace", args.replace);
+    let member = (args.to == Mode::Push)
+        .then(|| args.member.files(&args.hub.files()))
+        .transpose()?;
+    let hub = connect::hub(args.hub.files(), FIELD_MANAGER).await?;
+    let name = &args.name;
+    let Some(cluster) = read(&hub, name).await? else {
+        return Err(format!("{name} is not in the fleet").into());
+    };
+    if cluster.metadata.deletion_timestamp.is_some() {
+        return Err(format!("{name} is leaving the fleet").into());
+    }
+    if Mode::of(&cluster) == args.to && !is_migrating(&cluster) {
+        print_line(&format!("{name} is already in {} mode", args.to.value()));
+        return Ok(());
+    }
+    match &member {
+        Some(member) => start_push(&hub, &args, &cluster, member).await?,
+        None => {
+            mark(&hub, &args).await?;
+            print_line(&format!(
+                "{name}: if no KubeFleet member agent runs there yet, start one with MEMBER_CLUSTER_NAME={name} and \
+                 with hub credentials for the identity in --agent. It uses namespace {} of the hub. Until it has \
+                 joined, the hub keeps delivering.",
+                member_namespace(name)
+            ));
+        }
+    }
+    wait(&hub, &args).await
+}
+
+/// Asks the hub for the change.
+async fn mark(hub: &Writer, args: &Args) -> Result<(), Failure> {
+    let mark = |cluster: &mut MemberCluster| {
+        let marked = update::annotate(cluster, labels::MIGRATE_TO, args.to.value());
+        let is_it = args
+            .agent
+            .as_ref()
+            .is_none_or(|agent| *agent == cluster.spec.identity);
+        if let Some(agent) = args.agent.as_ref().filter(|_| args.to == Mode::Pull) {
+            cluster.spec.identity = agent.clone();
+        }
+        marked || !is_it
+    };
+    let marked = update::change(hub, None, &args.name, mark).await;
+    marked
+        .map(drop)
+        .map_err(|error| api_failure("updating the MemberCluster", &error))
+}
+
+/// Checks the cluster's identity, asks for the change, and gives the hub credentials.
+async fn start_push(
+    hub: &Writer,
+    args: &Args,
+    cluster: &MemberCluster,
+    member: &Files,
+) -> Result<(), Failure> {
+    let name = &args.name;
+    let rules = join::rights(&args.rights)?;
+    let candidate = Candidate::check(hub, (name, Some(cluster)), member, args.replace).await?;
+    let address = args.address.resolve(hub, name, &candidate).await?;
+    // Before there are credentials: without the mark, the hub would clear them away.
+    mark(hub, args).await?;
+    let mut joining = Joining::of(hub, &args.hub.files(), name, args.take_over).await?;
+    let made = join::make_credentials(hub, name, (&candidate, &address), &rules, &mut joining);
+    let made = made.await?;
+    let stored = register::store(hub, &made.secret).await;
+    made.finish(hub, name, &joining, stored).await?;
+    let known = |cluster: &mut MemberCluster| {
+        update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid)
+    };
+    update::change(hub, None, name, known)
+        .await
+        .map_err(|error| api_failure("storing the cluster's identity", &error))?;
+    join::warn_if_replaced(name, &candidate);
+    Ok(())
+}
+
+async fn read(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
+    hub.get(None, name)
+        .await
+        .map_err(|error| api_failure("reading the MemberCluster", &error))
+}
+
+/// Passes on what the hub says, until it is done.
+async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
+    let until = clock::monotonic() + args.timeout;
+    let mut last = String::new();
+    let migrated = wait::poll(until, PERIOD, async || {
+        let Some(cluster) = read(hub, &args.name).await? else {
+            return Err(format!("{} has left the fleet", args.name).into());
+        };
+        if !is_migrating(&cluster) && Mode::of(&cluster) == args.to {
+            return Ok(Some(cluster));
+        }
+        if let Some(message) = waits_for(&cluster)
+            && message != last
+        {
+            print_line(&message);
+            last = message;
+        }
+        Ok(None)
+    });
+    if let Some(cluster) = migrated.await? {
+        print_line(&summary(&args.name, args.to, &cluster));
+        return Ok(());
+    }
+    let why = if last.is_empty() {
+        "the hub has not started on it yet; is the hub running?"
+    } else {
+        &last
+    };
+    Err(format!(
+        "{} did not reach {} mode within {} s: {why}\nNothing on it was deleted. The hub continues; to check \
+         again, run this command again, or: kubectl get cluster {0} -o yaml{}",
+        args.name,
+        args.to.value(),
+        args.timeout.as_secs(),
+        suggest::flags()
+    )
+    .into())
+}
+
+fn is_migrating(cluster: &MemberCluster) -> bool {
+    cluster.annotations().contains_key(labels::MIGRATE_TO)
+}
+
+fn waits_for(cluster: &MemberCluster) -> Option<String> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    let migrating = conditions
+        .iter()
+        .find(|condition| condition.type_ == MIGRATING)?;
+    Some(migrating.message.clone())
+}
+
+/// What is left on a cluster of the mode that it had.
+fn left_behind(cluster: &MemberCluster) -> Option<&str> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    let migrated = conditions
+        .iter()
+        .find(|condition| condition.type_ == MIGRATING && condition.status == "False")?;
+    Some(&migrated.message)
+}
+
+fn summary(name: &str, to: Mode, cluster: &MemberCluster) -> String {
+    let text = describe(name, to);
+    match left_behind(cluster) {
+        Some(left) => format!("{text}\nBut {left}\nDelete them there by hand"),
+        None => text,
+    }
+}
+
+fn describe(name: &str, to: Mode) -> String {
+    match to {
+        Mode::Push => format!(
+            "{name} is in push mode: the hub delivers to it. Nothing on it was deleted. Its agent has left, and you \
+             can delete it"
+        ),
+        Mode::Pull => format!(
+            "{name} is in pull mode: its agent delivers to it. Nothing on it was deleted. The hub no longer has \
+             credentials for it"
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_an_agent_is() {
+        let read =
+            |text: &str| identity(text).map(|i| (i.kind, i.namespace.unwrap_or_default(), i.name));
+        let of = |kind: &str, namespace: &str, name: &str| {
+            Ok((kind.to_owned(), namespace.to_owned(), name.to_owned()))
+        };
+        assert_eq!(read("User:a:b"), of("User", "", "a:b"));
+        assert_eq!(read("Group:g"), of("Group", "", "g"));
+        assert_eq!(read("ServiceAccount:n/a"), of("ServiceAccount", "n", "a"));
+        for text in [
+            "",
+            "User",
+            "User:",
+            "Robot:x",
+            "ServiceAccount:a",
+            "ServiceAccount:/a",
+        ] {
+            assert!(read(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn what_is_left_behind_is_told() {
+        let with = |status: &str| -> MemberCluster {
+            serde_json::from_value(serde_json::json!({
+                "metadata": {"name": "east"}, "spec": {"identity": {"kind": "User", "name": "u"}},
+                "status": {"conditions": [{"type": "Migrating", "status": status, "reason": "R",
+                    "message": "ServiceAccount windlass-hub is left behind", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}
+            }))
+            .unwrap()
+        };
+        let text = |cluster: &MemberCluster| summary("east", Mode::Pull, cluster);
+        assert!(text(&with("False")).contains("But ServiceAccount windlass-hub is left behind"));
+        assert!(!text(&with("True")).contains("left behind"));
+    }
+
+    #[test]
+    fn the_mode_of_a_cluster() {
+        let mut cluster = MemberCluster::default();
+        assert_eq!(Mode::of(&cluster), Mode::Pull);
+        update::annotate(&mut cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
+        assert_eq!(Mode::of(&cluster), Mode::Push);
+        assert!(!is_migrating(&cluster));
+        update::annotate(&mut cluster, labels::MIGRATE_TO, Mode::Pull.value());
+        assert!(is_migrating(&cluster));
+    }
+}

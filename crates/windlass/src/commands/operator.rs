@@ -1,0 +1,62 @@
+//! `windlass operator`.
+
+use std::path::PathBuf;
+
+use windlass_client::Failure;
+use windlass_cluster::signals::shutdown_signal;
+use windlass_operator::OperatorOptions;
+
+use crate::serve::election;
+use crate::serve::listen::{self, Listen};
+use crate::serve::log::{self, LogFormat};
+
+/// Namespace of the lease, as in deploy/operator.
+const NAMESPACE: &str = "runtime-operator";
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Kubeconfig of the cluster. Default: the Pod's ServiceAccount; outside of a Pod, KUBECONFIG or ~/.kube/config.
+    #[arg(long, env = "WINDLASS_KUBECONFIG")]
+    kubeconfig: Option<PathBuf>,
+    /// Context of the kubeconfig. Default: its current context.
+    #[arg(long)]
+    context: Option<String>,
+    /// Manage only the Runtimes in this namespace. Default: all namespaces.
+    #[arg(long, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// Address of /metrics, /healthz and /readyz, such as 127.0.0.1:8080 or :8080; 0 turns it off. Default: :8080 in
+    /// a Pod, 127.0.0.1:8080 outside of one.
+    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = Listen::of)]
+    metrics_bind_address: Option<Listen>,
+    #[command(flatten)]
+    election: election::Election,
+    /// Namespace of the Lease windlass-operator. Default: the namespace in --namespace, or runtime-operator.
+    #[arg(long, env = "WINDLASS_LEADER_ELECTION_NAMESPACE")]
+    leader_election_namespace: Option<String>,
+    /// Format of the log.
+    #[arg(long, env = "WINDLASS_LOG_FORMAT", default_value = "text")]
+    log_format: LogFormat,
+    /// What to log: error, warn, info, debug, trace, or directives.
+    #[arg(long, env = "WINDLASS_LOG_LEVEL", default_value = "info")]
+    log_level: String,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    log::start(args.log_format, &args.log_level)?;
+    let lease_in = args
+        .leader_election_namespace
+        .or_else(|| args.namespace.clone())
+        .unwrap_or_else(|| NAMESPACE.to_owned());
+    let in_pod = listen::is_in_pod();
+    let options = OperatorOptions {
+        leader_election: args.election.timing()?,
+        kubeconfig: args.kubeconfig,
+        namespace: args.namespace,
+        metrics_bind_address: listen::on(args.metrics_bind_address, in_pod, 8080, Some(8080)),
+        leader_election_namespace: lease_in,
+    };
+    Ok(
+        windlass_operator::run_in_context(options, args.context.as_deref(), shutdown_signal()?)
+            .await?,
+    )
+}

@@ -1,0 +1,275 @@
+//! `windlass orphans`: what is on member clusters though no placement of the hub stands for it any more, as after a
+//! restore from a backup or a placement that was lost; deleted or adopted on request.
+
+mod adopt;
+mod delete;
+mod find;
+mod heirs;
+mod ownership;
+
+use std::time::Duration;
+
+use serde::Serialize;
+use windlass_api::Time;
+use windlass_client::member_clusters::Members;
+use windlass_client::{Failure, suggest};
+use windlass_cluster::clock;
+use windlass_views::naming::fleet_name;
+use windlass_views::table::{age, cells, line, table};
+
+use self::find::{Found, Idle, Orphan, Unasked, find};
+use crate::flags::connection::Connection;
+use crate::flags::namespace::At;
+use crate::flags::selection::Placeable;
+use crate::flags::values;
+use crate::terminal::output::Output;
+
+/// How we appear in managedFields on the hub.
+const FIELD_MANAGER: &str = "windlass-orphans";
+
+#[derive(clap::Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    subcommand_negates_reqs = true,
+    after_help = "Examples:
+  windlass orphans                                      list orphans on all clusters
+  windlass orphans adopt web-work --cluster east        bring the objects back to the hub, with a placement
+  windlass orphans delete web-work --cluster east       delete the objects and their data on the cluster"
+)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    list: List,
+}
+
+#[derive(clap::Args)]
+struct List {
+    /// List only orphans on this cluster.
+    #[arg(long)]
+    cluster: Option<String>,
+    #[command(flatten)]
+    connection: Connection,
+    /// Output format.
+    #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+    output: Output,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Delete the objects of an AppliedWork from its cluster, including claims and their data. Objects that the hub
+    /// only took over stay, and so do those that an annotation keeps.
+    Delete {
+        #[command(flatten)]
+        which: Which,
+        /// Don't ask for confirmation.
+        #[arg(long, short)]
+        yes: bool,
+    },
+    /// Bring the objects back to the hub, with a placement that selects them. Nothing changes on the cluster.
+    Adopt {
+        #[command(flatten)]
+        which: Which,
+        /// Use the same values as the hub.
+        #[command(flatten, next_help_heading = "Use the same values as the hub")]
+        placeable: Box<Placeable>,
+    },
+}
+
+/// Which AppliedWork a command is about.
+#[derive(clap::Args)]
+struct Which {
+    /// Name of the AppliedWork, as listed.
+    name: String,
+    /// Cluster of the AppliedWork.
+    #[arg(long)]
+    cluster: String,
+    /// How long to wait for the result: 120, 120s or 2m.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    timeout: Duration,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+impl Which {
+    /// The orphan of that name among what was found on its cluster.
+    ///
+    /// # Errors
+    /// When there is none, or it is not to be touched.
+    fn among<'a>(&self, found: &'a Found) -> Result<&'a Orphan, Failure> {
+        if let Some(unasked) = found
+            .unasked
+            .iter()
+            .find(|unasked| unasked.cluster == self.cluster)
+        {
+            return Err(unasked.error.clone().into());
+        }
+        if let Some(unreadable) = found.unreadable.first() {
+            return Err(format!(
+                "{}; it may own the same objects, so nothing was changed",
+                line(unreadable)
+            )
+            .into());
+        }
+        let is_it = |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
+        found.orphans.iter().find(is_it).ok_or_else(|| {
+            format!(
+                "cluster {} has no orphan {}: the AppliedWork does not exist, or it belongs to a binding on the hub; \
+                 to list orphans: windlass orphans --cluster {0}{}",
+                self.cluster, self.name, suggest::flags()
+            )
+            .into()
+        })
+    }
+}
+
+fn at(connection: Connection) -> At {
+    At {
+        namespace: String::new(),
+        connection,
+    }
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    match args.command {
+        None => list(args.list).await,
+        Some(Command::Delete { which, yes }) => delete::run(&which, yes).await,
+        Some(Command::Adopt { which, placeable }) => adopt::run(&which, placeable.filter()?).await,
+    }
+}
+
+/// What is listed, for programs.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Listed<'a> {
+    orphans: Vec<View<'a>>,
+    /// Bindings of placements that do not exist, where the cluster has nothing of these.
+    bindings: Vec<IdleView<'a>>,
+    /// Clusters of which nothing is known.
+    unasked: &'a [Unasked],
+    /// Bindings and AppliedWorks that can't be read.
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    unreadable: &'a [String],
+}
+
+#[derive(Serialize)]
+struct IdleView<'a> {
+    cluster: &'a str,
+    kind: &'a str,
+    /// `NAMESPACE/NAME` of a ResourceBinding.
+    name: String,
+    placement: String,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct View<'a> {
+    cluster: &'a str,
+    applied_work: &'a str,
+    /// `NAMESPACE/NAME` of a ResourcePlacement; null when it does not say.
+    placement: Option<String>,
+    objects: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    created: Option<Time>,
+}
+
+async fn list(args: List) -> Result<(), Failure> {
+    let hub = at(args.connection).hub(FIELD_MANAGER).await?;
+    let members = Members::of(hub.client()).await?;
+    let found = find(&hub, members.into(), args.cluster.as_deref()).await?;
+    let listed = Listed {
+        orphans: found.orphans.iter().map(View::of).collect(),
+        bindings: found.idle.iter().map(IdleView::of).collect(),
+        unasked: &found.unasked,
+        unreadable: &found.unreadable,
+    };
+    let names = found
+        .orphans
+        .iter()
+        .map(|orphan| fleet_name("AppliedWork", &orphan.name));
+    args.output.print(&text(&found), &listed, names)
+}
+
+impl<'a> IdleView<'a> {
+    fn of(idle: &'a Idle) -> Self {
+        Self {
+            cluster: &idle.cluster,
+            kind: &idle.kind,
+            name: idle.binding.to_string(),
+            placement: idle.placement.to_string(),
+        }
+    }
+}
+
+impl Idle {
+    fn explain(&self) -> String {
+        let Self {
+            kind,
+            binding,
+            cluster,
+            placement,
+        } = self;
+        let within = match binding.namespace.as_str() {
+            "" => String::new(),
+            namespace => format!(" -n {namespace}"),
+        };
+        format!(
+            "placement {placement} does not exist, and cluster {cluster} has none of its objects; to delete its \
+             binding: kubectl delete {kind} {}{within}{}\n",
+            binding.name,
+            suggest::flags()
+        )
+    }
+}
+
+impl<'a> View<'a> {
+    fn of(orphan: &'a Orphan) -> Self {
+        Self {
+            cluster: &orphan.cluster,
+            applied_work: &orphan.name,
+            placement: orphan.placement.as_ref().map(ToString::to_string),
+            objects: orphan.entries().len(),
+            created: orphan.work.metadata.creation_timestamp.clone(),
+        }
+    }
+}
+
+fn text(found: &Found) -> String {
+    let mut text = String::new();
+    if found.orphans.is_empty() {
+        text += match found.unreadable.is_empty() {
+            true => "there are no orphans\n",
+            false => "there are no orphans among the objects that can be read\n",
+        };
+    } else {
+        let mut rows = vec![cells([
+            "CLUSTER",
+            "APPLIEDWORK",
+            "PLACEMENT",
+            "OBJECTS",
+            "AGE",
+        ])];
+        rows.extend(found.orphans.iter().map(|orphan| {
+            let view = View::of(orphan);
+            let created = view.created.as_ref();
+            vec![
+                view.cluster.to_owned(),
+                view.applied_work.to_owned(),
+                view.placement.clone().unwrap_or_else(|| "-".to_owned()),
+                view.objects.to_string(),
+                created.map_or_else(|| "-".to_owned(), |time| age(time.0, clock::now())),
+            ]
+        }));
+        text += &table(&rows);
+    }
+    for idle in &found.idle {
+        text += &idle.explain();
+    }
+    for Unasked { cluster, error } in &found.unasked {
+        text += &format!("checking {cluster} failed: {}\n", line(error));
+    }
+    for unreadable in &found.unreadable {
+        text += &(line(unreadable) + "\n");
+    }
+    text
+}

@@ -1,0 +1,249 @@
+//! An orphan's objects come back to the hub, with a placement that selects them and names the clusters that have
+//! them. The hub then finds there what it would deliver.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use k8s_openapi::api::core::v1::Namespace;
+use windlass_api::ObjectKey;
+use windlass_api::placement::{
+    PlacementPolicy, PlacementSpec, PlacementType, ResourceSelectorTerm, SelectionScope,
+};
+use windlass_api::scoped::Placement;
+use windlass_client::member_clusters::{Members, Use};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_render::revision::Record;
+
+use super::find::{Orphan, find};
+use super::{FIELD_MANAGER, Which, at};
+use crate::restore::settle::{Keeper, settle};
+use crate::restore::{self, Object, refused};
+use crate::terminal::stdio::print_line;
+
+pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
+    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
+    let members = Arc::new(Members::of(hub.client()).await?);
+    let found = find(&hub, Arc::clone(&members), None).await?;
+    let orphan = which.among(&found)?;
+    let key = orphan
+        .placement
+        .as_ref()
+        .ok_or_else(|| format!("AppliedWork {} does not name its placement", orphan.name))?;
+    require_new(&hub, key, &orphan.cluster).await?;
+    let client = members.connect(&orphan.cluster, Use::Read).await?;
+    let objects = restore::read(&orphan.cluster, &client, &orphan.work).await;
+    let objects = objects.map_err(|problems| refused(&problems))?;
+    let siblings = found
+        .orphans
+        .iter()
+        .filter(|other| other.placement.as_ref() == Some(key));
+    let (same, others): (Vec<&Orphan>, Vec<&Orphan>) =
+        siblings.partition(|other| content(other) == content(orphan));
+    let clusters = same.iter().map(|orphan| orphan.cluster.clone()).collect();
+    let placement = placement_of(key, &objects, clusters).map_err(|problems| refused(&problems))?;
+    let then = "create a placement that selects it, which takes over what runs on the cluster";
+    restore::check(
+        hub.client(),
+        &placement,
+        false,
+        &objects,
+        filter.clone(),
+        then,
+    )
+    .await
+    .map_err(|problems| refused(&problems))?;
+    restore::write(&hub, &objects).await?;
+    let created = hub.create(&placement).await;
+    created.map_err(|error| api_failure(&format!("creating placement {key}"), &error))?;
+    print_line(&format!(
+        "created {} {key} on the hub",
+        placement.kind_text()
+    ));
+    let keepers: Vec<Keeper> = same
+        .iter()
+        .map(|orphan| Keeper {
+            cluster: orphan.cluster.clone(),
+            record: orphan.record().to_owned(),
+        })
+        .collect();
+    let until = clock::monotonic() + which.timeout;
+    settle(&hub, key, &keepers, &objects, &filter, until).await?;
+    let names = |of: &[&Orphan]| -> String {
+        let names: Vec<&str> = of.iter().map(|orphan| orphan.cluster.as_str()).collect();
+        names.join(", ")
+    };
+    print_line(&format!(
+        "placement {key} now manages what runs on {}; nothing was changed there",
+        names(&same)
+    ));
+    if !others.is_empty() {
+        print_line(&format!(
+            "other versions of it run on {}: to compare one, add its cluster to spec.policy.clusterNames of the \
+             placement, then run windlass recover {key}{}",
+            names(&others),
+            suggest::flags()
+        ));
+    }
+    Ok(())
+}
+
+/// There must be no placement yet: one that exists would change on its clusters with what is brought back.
+async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(), Failure> {
+    let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
+    let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
+    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    if found.is_some() {
+        return Err(format!(
+            "placement {key} exists, but does not select cluster {cluster}; change it to select the cluster: the hub \
+             then takes over what runs there, or leaves it unchanged and shows the differences (windlass recover \
+             {key})"
+        )
+        .into());
+    }
+    if key.namespace.is_empty() {
+        return Ok(());
+    }
+    let namespace = hub.get::<Namespace>(None, &key.namespace).await;
+    match namespace.map_err(|error| api_failure("reading the placement's namespace", &error))? {
+        Some(_) => Ok(()),
+        None => Err(format!(
+            "the namespace of placement {key} does not exist on the hub; to create it: kubectl create namespace {}{}",
+            key.namespace,
+            suggest::flags()
+        )
+        .into()),
+    }
+}
+
+/// A placement that selects just these objects, once they are on the hub.
+///
+/// # Errors
+/// What no placement can select.
+fn placement_of(
+    key: &ObjectKey,
+    objects: &[Object],
+    clusters: Vec<String>,
+) -> Result<Placement, Vec<String>> {
+    let namespaces = objects
+        .iter()
+        .filter(|object| object.id.kind == "Namespace");
+    let placed: BTreeSet<&str> = namespaces.map(|object| object.id.name.as_str()).collect();
+    let (mut selectors, mut problems) = (Vec::new(), Vec::new());
+    for object in objects {
+        let id = &object.id;
+        match id.namespace.as_deref() {
+            // It comes with its Namespace.
+            Some(namespace) if key.namespace.is_empty() && placed.contains(namespace) => continue,
+            Some(namespace) if namespace != key.namespace => {
+                problems.push(format!(
+                    "{id} came in an envelope, because placement {key} did not place its Namespace; put it in an \
+                     envelope on the hub, and create a placement that selects the envelope"
+                ));
+                continue;
+            }
+            Some(_) | None => {}
+        }
+        let inside = |other: &Object| other.id.namespace.as_deref() == Some(&id.name);
+        let scope = (id.kind == "Namespace").then(|| match objects.iter().any(inside) {
+            true => SelectionScope::NamespaceWithResources,
+            false => SelectionScope::NamespaceOnly,
+        });
+        selectors.push(ResourceSelectorTerm {
+            group: id.group.clone(),
+            version: id.version.clone(),
+            kind: id.kind.clone(),
+            name: Some(id.name.clone()),
+            label_selector: None,
+            selection_scope: scope,
+        });
+    }
+    if !problems.is_empty() {
+        return Err(problems);
+    }
+    let spec = PlacementSpec {
+        resource_selectors: selectors,
+        policy: Some(PlacementPolicy {
+            placement_type: Some(PlacementType::PickFixed),
+            cluster_names: Some(clusters),
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    Ok(Placement::new(&key.name, spec).within(&key.namespace))
+}
+
+/// The version that a cluster has.
+fn content(orphan: &Orphan) -> Record {
+    Record::parse(orphan.record()).content()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_render::manifest::Manifest;
+
+    use super::*;
+
+    fn object(api: &str, kind: &str, namespace: Option<&str>, name: &str) -> Object {
+        let manifest = json!({"apiVersion": api, "kind": kind, "metadata": {"name": name, "namespace": namespace}});
+        Object {
+            id: Manifest::of_snapshot(manifest.clone()).id,
+            manifest,
+        }
+    }
+
+    #[test]
+    fn a_placement_selects_what_was_placed() {
+        use SelectionScope::{NamespaceOnly, NamespaceWithResources};
+        let config = |namespace| object("v1", "ConfigMap", Some(namespace), "c");
+        let namespace = |name| object("v1", "Namespace", None, name);
+        let class = object("scheduling.k8s.io/v1", "PriorityClass", None, "p");
+        let (of_cluster, of_team) = (ObjectKey::cluster("x"), ObjectKey::namespaced("team", "x"));
+        let whole = Some(NamespaceWithResources);
+        let rows = [
+            (
+                &of_cluster,
+                vec![namespace("web"), config("web")],
+                Ok(vec![("web", whole)]),
+            ),
+            (
+                &of_cluster,
+                vec![namespace("web")],
+                Ok(vec![("web", Some(NamespaceOnly))]),
+            ),
+            (
+                &of_cluster,
+                vec![class, namespace("web"), config("web")],
+                Ok(vec![("p", None), ("web", whole)]),
+            ),
+            (
+                &of_cluster,
+                vec![config("web")],
+                Err("ConfigMap web/c came in an envelope"),
+            ),
+            (&of_team, vec![config("team")], Ok(vec![("c", None)])),
+            (
+                &of_team,
+                vec![config("web")],
+                Err("ConfigMap web/c came in an envelope"),
+            ),
+        ];
+        for (key, objects, expected) in rows {
+            let made = placement_of(key, &objects, vec!["east".to_owned()]);
+            match (made, expected) {
+                (Ok(placement), Ok(expected)) => {
+                    let selectors = placement.spec.resource_selectors.iter();
+                    let selectors: Vec<_> = selectors
+                        .map(|term| (term.name.as_deref().unwrap(), term.selection_scope))
+                        .collect();
+                    assert_eq!(selectors, expected);
+                }
+                (Err(problems), Err(words)) => assert!(problems[0].contains(words), "{problems:?}"),
+                (other, _) => panic!("{other:?}"),
+            }
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! An orphan's objects are deleted on the cluster, by the rules by which the hub removes what it has placed.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, IsTerminal};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::core::GroupVersionKind;
+use kube::{Api, Client};
+use serde_json::Value;
+use tokio::sync::Notify;
+use windlass_api::labels;
+use windlass_api::scoped::Binding;
+use windlass_api::work::{Origin, RemovalMode};
+use windlass_client::member_clusters::{Members, Use, unanswered};
+use windlass_client::objects::list;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Discovery, Gate, Writer};
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::deletions::{contents_among, why_released};
+use windlass_member::demand::Demand;
+use windlass_member::inventory::id_of;
+use windlass_member::object::as_json;
+use windlass_member::{Member, MemberOptions, Removal};
+use windlass_render::deletion::{Case, Cause, Verdict, decide, is_container};
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::find::{Orphan, find};
+use super::heirs::Heirs;
+use super::{FIELD_MANAGER, Which, at};
+use crate::terminal::stdio::print_line;
+
+/// Requests in flight at once.
+const CONCURRENCY: usize = 8;
+/// When to look again though nothing has changed.
+const PERIOD: Duration = Duration::from_secs(1);
+
+pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
+    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
+    let members = Arc::new(Members::of(hub.client()).await?);
+    let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
+    let orphan = which.among(&found)?;
+    let reader = members.connect(&orphan.cluster, Use::Read).await?;
+    let objects = read_objects(reader, orphan).await;
+    let objects = objects.map_err(|error| unanswered(&orphan.cluster, &error))?;
+    let heirs = Heirs::read(hub.client(), orphan).await?;
+    print_line(&announced(orphan, &objects, &heirs));
+    if !yes && !agreed()? {
+        print_line("nothing was changed");
+        return Ok(());
+    }
+    let client = members.connect(&orphan.cluster, Use::Write).await?;
+    let changed = Arc::new(Notify::new());
+    let notifier = Arc::clone(&changed);
+    let member = Member::start(MemberOptions {
+        cluster: orphan.cluster.clone(),
+        client,
+        gate: Gate::default(),
+        wake: Arc::new(move |_: &str, _: Duration| notifier.notify_one()),
+        concurrency: CONCURRENCY,
+    });
+    let until = clock::monotonic() + which.timeout;
+    let result = remove(&member, (orphan, &heirs), &changed, until).await;
+    member.stop();
+    result?;
+    delete_bindings(&hub, orphan).await?;
+    print_line(&format!(
+        "{} was deleted from cluster {}",
+        orphan.name, orphan.cluster
+    ));
+    Ok(())
+}
+
+/// Deletes the bindings that a missing placement has left for the cluster: they stand for nothing any more.
+async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
+    let Some(placement) = &orphan.placement else {
+        return Ok(());
+    };
+    let failed = |error: &ApiError| api_failure("deleting the remaining binding", error);
+    let api: Api<Binding> = api_in(hub.client().clone(), &placement.namespace);
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let bindings = list(&api, Some(&label)).await;
+    for binding in bindings.map_err(|error| failed(&error))? {
+        if binding.spec.target_cluster == orphan.cluster {
+            hub.delete(&binding).await.map_err(|error| failed(&error))?;
+        }
+    }
+    Ok(())
+}
+
+/// The orphan's objects as the cluster has them, by their entries. Annotations may have been added there.
+async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiError> {
+    let discovery = Discovery::new(client.clone());
+    let member = Writer::new(client, FIELD_MANAGER);
+    let mut objects = Objects::new();
+    for id in orphan.entries().iter().map(id_of) {
+        let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        let Some(kind) = discovery.kind(&gvk).await? else {
+            continue;
+        };
+        let live = member.get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
+        let live = live
+            .await?
+            .map(|live| Manifest::of_snapshot(as_json(&live)));
+        objects.extend(live.map(|live| (id, live)));
+    }
+    Ok(objects)
+}
+
+type Objects = BTreeMap<ManifestId, Manifest>;
+
+/// What will happen to each object.
+fn announced(orphan: &Orphan, objects: &Objects, heirs: &Heirs) -> String {
+    let mut text = format!("On cluster {}:", orphan.cluster);
+    for entry in orphan.entries() {
+        let id = id_of(entry);
+        let live = objects.get(&id);
+        let object = live.map_or(&Value::Null, |live| &live.object);
+        let cause = Some(Cause::PlacementDeleted);
+        let wants = heirs.wants(&id);
+        let mut case = Case::new((&id, object), heirs.placement(), cause, &wants);
+        case.is_adopted = entry.origin == Some(Origin::Adopted);
+        if let Some(container) = live.filter(|_| is_container(&id)) {
+            case.contents = contents_among(container, objects.values());
+        }
+        text += &match decide(&case) {
+            Verdict::HandOver(heir) => format!("\n  keep     {id}: placement {heir} gets it"),
+            Verdict::Release => format!("\n  release  {id}: {}", why_released(&case)),
+            _ if case.holds_data => {
+                format!("\n  delete   {id}: it holds data, which is deleted, too")
+            }
+            _ => format!("\n  delete   {id}"),
+        };
+    }
+    text + &format!("\n  delete   AppliedWork {}", orphan.name)
+}
+
+fn agreed() -> Result<bool, Failure> {
+    let input = std::io::stdin();
+    if !input.is_terminal() {
+        return Err("nothing was changed; without a terminal, confirm with --yes".into());
+    }
+    print_line("Continue? (yes/no)");
+    let mut answer = String::new();
+    input.lock().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "yes"))
+}
+
+async fn remove(
+    member: &Member,
+    (orphan, heirs): (&Orphan, &Heirs),
+    changed: &Notify,
+    until: Instant,
+) -> Result<(), Failure> {
+    let mut reported = Vec::new();
+    loop {
+        let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, heirs);
+        let wait = match step.await.removal {
+            Removal::Done | Removal::OtherPlacement => return Ok(()),
+            Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => PERIOD,
+            Removal::Failed(error) => return Err(unanswered(&orphan.cluster, &error).into()),
+            Removal::Waiting { for_what, retry } => {
+                if for_what != reported {
+                    print_line(&format!("waiting for {}", for_what.join(", ")));
+                    reported = for_what;
+                }
+                retry.unwrap_or(PERIOD)
+            }
+        };
+        if clock::monotonic() >= until {
+            return Err(format!(
+                "cluster {} still has some of the objects, see above; run this command again to continue",
+                orphan.cluster
+            )
+            .into());
+        }
+        tokio::select! {
+            biased;
+            () = changed.notified() => {}
+            () = clock::sleep(wait) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkStatus};
+
+    use super::*;
+
+    fn orphan(entries: Vec<AppliedResourceMeta>) -> Orphan {
+        Orphan {
+            cluster: "east".into(),
+            name: "web-work".into(),
+            placement: None,
+            work: AppliedWork {
+                status: Some(AppliedWorkStatus {
+                    applied_resources: Some(entries),
+                    digest: None,
+                }),
+                ..Default::default()
+            },
+        }
+    }
+
+    #[test]
+    fn what_was_there_before_stays() {
+        let entry = |name: &str, origin| AppliedResourceMeta {
+            kind: Some("ConfigMap".into()),
+            name: Some(name.into()),
+            origin,
+            ..Default::default()
+        };
+        let entries = vec![
+            entry("a", Some(Origin::Created)),
+            entry("b", Some(Origin::Adopted)),
+            entry("c", None),
+        ];
+        let expected = "On cluster east:\n  delete   ConfigMap a\n  \
+                        release  ConfigMap b: it existed before, and stays\n  delete   ConfigMap c\n  \
+                        delete   AppliedWork web-work";
+        let orphan = orphan(entries);
+        assert_eq!(
+            announced(&orphan, &Objects::new(), &Heirs::none(&orphan)),
+            expected
+        );
+    }
+
+    #[test]
+    fn data_is_marked_and_a_kept_object_stays_with_its_namespace() {
+        let claim = |name: &str, keep: &str| {
+            json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+                "metadata": {"name": name, "namespace": "web", "annotations": {labels::KEEP: keep}}})
+        };
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
+        let (mut entries, mut objects) = (Vec::new(), Objects::new());
+        for object in [namespace, claim("a", "false"), claim("b", "true")] {
+            let live = Manifest::of_snapshot(object);
+            let entry = AppliedResourceMeta {
+                kind: Some(live.id.kind.clone()),
+                namespace: live.id.namespace.clone(),
+                name: Some(live.id.name.clone()),
+                ..Default::default()
+            };
+            objects.insert(id_of(&entry), live);
+            entries.push(entry);
+        }
+        let expected = "On cluster east:
+  release  Namespace web: it contains a kept object or the claims of a StatefulSet, and stays
+  delete   PersistentVolumeClaim web/a: it holds data, which is deleted, too
+  release  PersistentVolumeClaim web/b: an annotation keeps it
+  delete   AppliedWork web-work";
+        let orphan = orphan(entries);
+        assert_eq!(
+            announced(&orphan, &objects, &Heirs::none(&orphan)),
+            expected
+        );
+    }
+}

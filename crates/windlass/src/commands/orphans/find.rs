@@ -1,0 +1,399 @@
+//! AppliedWorks that no binding of the hub stands for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube::{Api, Client, ResourceExt};
+use serde::Serialize;
+use tokio::sync::Semaphore;
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_api::names::member_namespace;
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_client::member_clusters::{Members, Use, unanswered};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::cache::once;
+use windlass_cluster::{Unreadable, Writer, clock};
+use windlass_hub::members::claims::hub_uid;
+use windlass_member::claim;
+use windlass_plan::cluster::is_push;
+use windlass_plan::works::names::placements_of;
+use windlass_render::revision::text_of;
+
+use super::ownership::{self, claimed_by_another};
+
+/// Clusters that are asked at once.
+const AT_ONCE: usize = 16;
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub struct Orphan {
+    /// Its cluster.
+    pub cluster: String,
+    /// Name of the AppliedWork.
+    pub name: String,
+    /// The placement that it was of, if that can be told.
+    pub placement: Option<ObjectKey>,
+    /// The AppliedWork.
+    pub work: AppliedWork,
+}
+
+impl Orphan {
+    /// What it lists.
+    pub fn entries(&self) -> &[AppliedResourceMeta] {
+        let status = self.work.status.as_ref();
+        status
+            .and_then(|status| status.applied_resources.as_deref())
+            .unwrap_or_default()
+    }
+
+    /// What it records of its version.
+    pub fn record(&self) -> &str {
+        text_of(&self.work).unwrap_or_default()
+    }
+}
+
+/// A cluster of which nothing is known.
+#[derive(Clone, Debug, Serialize)]
+pub struct Unasked {
+    /// Its name.
+    pub cluster: String,
+    /// Why.
+    pub error: String,
+}
+
+/// A binding whose placement does not exist, and whose cluster has nothing of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Idle {
+    /// Its kind, as `kubectl` takes it.
+    pub kind: String,
+    /// The binding.
+    pub binding: ObjectKey,
+    /// Its cluster.
+    pub cluster: String,
+    /// The placement that it names.
+    pub placement: ObjectKey,
+}
+
+/// What no placement stands for.
+#[derive(Default)]
+pub struct Found {
+    /// On clusters.
+    pub orphans: Vec<Orphan>,
+    /// On the hub alone.
+    pub idle: Vec<Idle>,
+    /// Clusters of which nothing is known.
+    pub unasked: Vec<Unasked>,
+    /// Bindings and AppliedWorks that can't be read. What they may stand for is no orphan.
+    pub unreadable: Vec<String>,
+}
+
+/// Looks for orphans on the clusters that the hub delivers to; on those with an agent, the agent clears up.
+pub async fn find(
+    hub: &Writer,
+    members: Arc<Members>,
+    only: Option<&str>,
+) -> Result<Found, Failure> {
+    if let Some(name) = only
+        && !is_push(members.require(name)?)
+    {
+        return Err(format!(
+            "cluster {name} has an agent, which deletes objects that are in no Work on the hub; the hub has no \
+             credentials for the cluster"
+        )
+        .into());
+    }
+    let uid = hub_uid(hub).await;
+    let uid =
+        uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
+    let (bound, lost, unreadable) = bound(hub.client(), &members).await?;
+    let bound = Arc::new(bound);
+    let places = Arc::new(Semaphore::new(AT_ONCE));
+    let asked = members
+        .clusters
+        .iter()
+        .filter(|cluster| is_push(cluster) && only.is_none_or(|name| cluster.name_any() == name));
+    let tasks: Vec<_> = asked
+        .map(|cluster| {
+            let (members, cluster) = (Arc::clone(&members), Arc::clone(cluster));
+            let (places, bound, uid) = (Arc::clone(&places), Arc::clone(&bound), uid.clone());
+            let name = cluster.name_any();
+            let task = clock::spawn("orphans", async move {
+                // The semaphore is never closed.
+                let _place = places.acquire().await;
+                on_cluster(&members, &cluster, &bound, &uid).await
+            });
+            (name, task)
+        })
+        .collect();
+    let mut all = Found::default();
+    all.unreadable
+        .extend(unreadable.iter().map(ToString::to_string));
+    let clusters = members.unreadable.iter().filter(|_| only.is_none());
+    all.unasked.extend(clusters.map(|cluster| Unasked {
+        cluster: cluster.key.name.clone(),
+        error: cluster.to_string(),
+    }));
+    for (cluster, task) in tasks {
+        match task.await.unwrap_or_else(|error| Err(error.to_string())) {
+            Ok((found, unreadable)) => {
+                let of_cluster = lost
+                    .iter()
+                    .filter(|lost| lost.cluster == cluster && unreadable.is_empty());
+                all.unreadable.extend(
+                    unreadable
+                        .iter()
+                        .map(|work| format!("cluster {cluster}: {work}")),
+                );
+                all.idle.extend(idle(of_cluster, &found));
+                all.orphans.extend(found);
+            }
+            Err(error) => all.unasked.push(Unasked { cluster, error }),
+        }
+    }
+    if !all.orphans.is_empty() || !all.idle.is_empty() {
+        // Some may belong to placements that were created since the bindings were read.
+        let (bound, lost, _) = self::bound(hub.client(), &members).await?;
+        all.orphans.retain(|orphan| {
+            let of_cluster = bound.get(&orphan.cluster);
+            !of_cluster.is_some_and(|bound| is_bound(&orphan.work, bound))
+        });
+        all.idle.retain(|idle| lost.contains(idle));
+    }
+    Ok(all)
+}
+
+/// Those of a cluster's bindings without a placement that stand for none of its orphans.
+fn idle<'a>(lost: impl Iterator<Item = &'a Idle>, orphans: &[Orphan]) -> Vec<Idle> {
+    let has_nothing = |lost: &&Idle| {
+        let mut all = orphans.iter();
+        !all.any(|orphan| candidates(&orphan.work).contains(&lost.placement))
+    };
+    lost.filter(has_nothing).cloned().collect()
+}
+
+/// Placements that exist, by the clusters that bindings of theirs stand for.
+type Bound = BTreeMap<String, Vec<ObjectKey>>;
+
+/// Also returns the bindings whose placements do not exist, and those that can't be read.
+async fn bound(
+    hub: &Client,
+    members: &Members,
+) -> Result<(Bound, Vec<Idle>, Vec<Unreadable>), Failure> {
+    let (mut bound, mut lost, mut unreadable) = (Bound::new(), Vec::new(), Vec::new());
+    for scope in Scope::BOTH {
+        let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
+        let all = once::list(&api, None).await;
+        let all = all.map_err(|error| api_failure("reading the bindings", &error))?;
+        // Read after the bindings: a placement is created before them.
+        let placements: Api<Placement> = Api::all_with(hub.clone(), &scope);
+        let placements = objects::list_metadata(&placements).await;
+        let placements =
+            placements.map_err(|error| api_failure("reading the placements", &error))?;
+        let known: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
+        unreadable.extend(all.unreadable);
+        for binding in all.objects {
+            let Some(placement) = windlass_plan::owner::placement_of(&binding) else {
+                continue;
+            };
+            if known.contains(&placement) {
+                let of_cluster = bound.entry(binding.spec.target_cluster).or_default();
+                of_cluster.push(placement);
+            } else {
+                lost.push(Idle {
+                    kind: binding.kind_text().to_lowercase(),
+                    binding: ObjectKey::of(&binding),
+                    cluster: binding.spec.target_cluster,
+                    placement,
+                });
+            }
+        }
+    }
+    // Such a binding may be for any cluster.
+    for placement in unreadable
+        .iter()
+        .filter_map(ownership::placement_of_unreadable)
+    {
+        for cluster in &members.clusters {
+            bound
+                .entry(cluster.name_any())
+                .or_default()
+                .push(placement.clone());
+        }
+    }
+    Ok((bound, lost, unreadable))
+}
+
+async fn on_cluster(
+    members: &Members,
+    cluster: &MemberCluster,
+    bound: &Bound,
+    hub: &str,
+) -> Result<(Vec<Orphan>, Vec<Unreadable>), String> {
+    let name = cluster.name_any();
+    let client = members.connect(&name, Use::Read).await?;
+    let works = once::list::<AppliedWork>(&Api::all(client), None).await;
+    let works = works.map_err(|error| unanswered(&name, &error))?;
+    // Without its claim, the cluster may be another hub's.
+    if let Some(claim) = works
+        .unreadable
+        .iter()
+        .find(|work| work.key.name == claim::NAME)
+    {
+        return Err(claim.to_string());
+    }
+    if let Some(another) = claimed_by_another(&works.objects, cluster, hub) {
+        return Err(another);
+    }
+    let is_member = |namespace: &str| {
+        let unreadable = members
+            .unreadable
+            .iter()
+            .map(|other| other.key.name.clone());
+        let mut all = members
+            .clusters
+            .iter()
+            .map(|other| other.name_any())
+            .chain(unreadable);
+        all.any(|other| member_namespace(&other) == namespace)
+    };
+    let bound = bound.get(&name).map_or(&[][..], Vec::as_slice);
+    Ok((
+        among(works.objects, &name, bound, &is_member),
+        works.unreadable,
+    ))
+}
+
+/// The orphans among the AppliedWorks of a cluster. What a cluster has under another name that it has in the fleet is
+/// that one's.
+fn among(
+    works: Vec<AppliedWork>,
+    cluster: &str,
+    bound: &[ObjectKey],
+    is_member: &dyn Fn(&str) -> bool,
+) -> Vec<Orphan> {
+    let own = member_namespace(cluster);
+    let is_here = |work: &AppliedWork| {
+        let namespace = &work.spec.work_namespace;
+        namespace.is_empty() || *namespace == own || !is_member(namespace)
+    };
+    let mut orphans = Vec::new();
+    for work in works {
+        let name = work.name_any();
+        if name == claim::NAME || is_bound(&work, bound) || !is_here(&work) {
+            continue;
+        }
+        // Of `a.b` alone nobody can tell of which scope it was; most placements are of the cluster's.
+        let of_cluster = |candidate: &ObjectKey| candidate.namespace.is_empty();
+        orphans.push(Orphan {
+            cluster: cluster.to_owned(),
+            name,
+            placement: ownership::placement_of(&work)
+                .or_else(|| candidates(&work).into_iter().find(of_cluster)),
+            work,
+        });
+    }
+    orphans
+}
+
+/// The placements that an AppliedWork may be of: one if its labels say so.
+fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
+    match ownership::placement_of(work) {
+        Some(placement) => vec![placement],
+        None => placements_of(&master(&work.name_any())),
+    }
+}
+
+/// Whether one of the placements with a binding for the cluster stands for an AppliedWork.
+fn is_bound(work: &AppliedWork, bound: &[ObjectKey]) -> bool {
+    candidates(work).iter().any(|of| bound.contains(of))
+}
+
+/// The usual name behind that of a part of a placement, or of an envelope, as agents have them.
+fn master(name: &str) -> String {
+    let part = match name.rsplit_once("-envelope-") {
+        Some((part, hash)) if hash.len() == 16 => part,
+        _ => name,
+    };
+    match part.rsplit_once('-') {
+        Some((base, number)) if number.parse::<u32>().is_ok() => format!("{base}-work"),
+        _ => part.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::labels;
+    use windlass_api::work::AppliedWorkSpec;
+
+    use super::*;
+
+    fn work(name: &str, namespace: &str, labels: &[(&str, &str)]) -> AppliedWork {
+        let spec = AppliedWorkSpec {
+            work_name: name.into(),
+            work_namespace: namespace.into(),
+        };
+        let mut work = AppliedWork::new(name, spec);
+        for (key, value) in labels {
+            work.labels_mut().insert((*key).into(), (*value).into());
+        }
+        work
+    }
+
+    #[test]
+    fn what_no_binding_stands_for() {
+        let (own, of) = ("fleet-member-east", labels::PARENT_PLACEMENT);
+        let bound = [
+            ObjectKey::cluster("web"),
+            ObjectKey::namespaced("team", "api"),
+        ];
+        // The AppliedWork; its placement if it is an orphan.
+        let rows = [
+            ("a binding's", work("web-work", own, &[]), None),
+            ("an agent's part of it", work("web-1", own, &[]), None),
+            (
+                "an agent's envelope of it",
+                work("web-work-envelope-0123456789abcdef", own, &[]),
+                None,
+            ),
+            ("a namespaced one's", work("team.api-work", own, &[]), None),
+            ("the claim", work(claim::NAME, own, &[]), None),
+            (
+                "under another name",
+                work("old-work", "fleet-member-west", &[]),
+                None,
+            ),
+            ("nobody's", work("old-work", own, &[]), Some("old")),
+            (
+                "of a name that is no more",
+                work("old-work", "fleet-member-gone", &[]),
+                Some("old"),
+            ),
+            (
+                "labelled as another's",
+                work("web-work", own, &[(of, "other")]),
+                Some("other"),
+            ),
+            (
+                "a lost namespaced one's",
+                work(
+                    "team.old-work",
+                    own,
+                    &[(of, "old"), (labels::PARENT_NAMESPACE, "team")],
+                ),
+                Some("team/old"),
+            ),
+            ("it does not say", work("x", own, &[]), Some("")),
+        ];
+        for (about, work, expected) in rows {
+            let is_member = |namespace: &str| namespace == "fleet-member-west";
+            let found = among(vec![work], "east", &bound, &is_member);
+            let found = found.first().map(|orphan| {
+                let placement = orphan.placement.as_ref();
+                placement.map(ToString::to_string).unwrap_or_default()
+            });
+            assert_eq!(found.as_deref(), expected, "{about}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The placements that want objects of an orphan. These objects are handed over, not deleted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, ready};
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::CollectMap;
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_client::objects::list;
+use windlass_client::{Failure, api_failure};
+use windlass_hub::ApiFilter;
+use windlass_member::Parent;
+use windlass_member::demand::{Assessment, Demand};
+use windlass_member::inventory::id_of;
+use windlass_plan::catalog::Catalog;
+use windlass_plan::demand::{Reach, reach};
+use windlass_plan::owner::placement_of;
+use windlass_plan::works::names;
+use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::manifest::ManifestId;
+use windlass_status::defaults::EffectiveApply;
+
+use super::find::Orphan;
+use crate::restore::snapshots::{content, groups};
+
+/// See the module.
+pub struct Heirs {
+    /// The placement that the orphan belonged to.
+    former: ObjectKey,
+    /// The latest versions of the placements that select the cluster.
+    all: BTreeMap<ObjectKey, (Parent, Catalog)>,
+}
+
+impl Heirs {
+    /// Without any placement.
+    pub fn none(orphan: &Orphan) -> Self {
+        let former = orphan.placement.clone();
+        Self {
+            former: former.unwrap_or_else(|| ObjectKey::cluster("")),
+            all: BTreeMap::new(),
+        }
+    }
+
+    pub async fn read(hub: &Client, orphan: &Orphan) -> Result<Self, Failure> {
+        let failed = |error| api_failure("reading what other placements want", &error);
+        let (mut placements, mut bindings) = (Vec::<Placement>::new(), Vec::<Binding>::new());
+        for scope in Scope::BOTH {
+            placements.extend(
+                list(&Api::all_with(hub.clone(), &scope), None)
+                    .await
+                    .map_err(failed)?,
+            );
+            bindings.extend(
+                list(&Api::all_with(hub.clone(), &scope), None)
+                    .await
+                    .map_err(failed)?,
+            );
+        }
+        bindings.retain(|binding| {
+            binding.spec.target_cluster == orphan.cluster
+                && binding.spec.state != BindingState::Unscheduled
+                && binding.metadata.deletion_timestamp.is_none()
+                && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
+        });
+        let bound = bindings
+            .into_iter()
+            .filter_map(|binding| Some((placement_of(&binding)?, binding)));
+        let mut bound: BTreeMap<ObjectKey, Binding> = bound.collect_map();
+        let existing: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
+        let ids: Vec<ManifestId> = orphan.entries().iter().map(id_of).collect();
+        let (mut heirs, filter) = (Self::none(orphan), ApiFilter::default());
+        for placement in placements
+            .iter()
+            .filter(|p| p.metadata.deletion_timestamp.is_none())
+        {
+            let key = ObjectKey::of(placement);
+            let reaches =
+                key != heirs.former && ids.iter().any(|id| reach(placement, id) != Reach::No);
+            let Some(mut binding) = bound.remove(&key).filter(|_| reaches) else {
+                continue;
+            };
+            let Some(latest) = groups(hub, &key).await.map_err(failed)?.newest() else {
+                continue;
+            };
+            // Its rollout may not have reached the cluster yet.
+            binding.spec.resource_snapshot_name = latest.name;
+            let content = content(hub, &binding, &filter).await?;
+            let parent = names::parent(key.clone(), |other| existing.contains(other));
+            let catalog = Catalog::of(&key, &content.manifests, &filter);
+            heirs.all.insert(key, (parent, catalog));
+        }
+        Ok(heirs)
+    }
+
+    pub fn wants(&self, id: &ManifestId) -> Vec<Want> {
+        let wanting = self
+            .all
+            .iter()
+            .filter(|(_, (_, catalog))| catalog.places(id));
+        wanting.map(|(key, _)| Want::Wanted(key.clone())).collect()
+    }
+}
+
+impl Demand for Heirs {
+    fn placement(&self) -> &ObjectKey {
+        &self.former
+    }
+
+    fn protection(&self) -> Protection {
+        Protection::Off
+    }
+
+    fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
+        let assess = |id| {
+            let mut assessment = Assessment::new(Cause::PlacementDeleted);
+            assessment.wants = self.wants(id);
+            assessment
+        };
+        ready(ids.iter().map(assess).collect()).boxed()
+    }
+
+    fn is_replaced<'a>(&'a self, _: &'a ManifestId, _: &'a str) -> BoxFuture<'a, bool> {
+        ready(false).boxed()
+    }
+
+    fn heir(&self, placement: &ObjectKey) -> Option<Parent> {
+        self.all.get(placement).map(|(parent, _)| parent.clone())
+    }
+
+    fn deleted(&self, _: &Permit) {}
+}

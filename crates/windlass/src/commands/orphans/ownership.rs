@@ -1,0 +1,86 @@
+//! Finds the hub that manages a cluster, and the placement that an object belongs to.
+
+use kube::ResourceExt;
+use windlass_api::member::MemberCluster;
+use windlass_api::work::AppliedWork;
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::Unreadable;
+use windlass_member::claim::{self, Claim};
+
+/// Why what is on a cluster is not this hub's to change, given its AppliedWorks and the UID of the hub.
+pub fn claimed_by_another(
+    works: &[AppliedWork],
+    cluster: &MemberCluster,
+    hub: &str,
+) -> Option<String> {
+    let claim = works.iter().find(|work| work.name_any() == claim::NAME)?;
+    let claim = Claim::of(claim)?;
+    let copy = cluster.annotations().get(claim::COPY);
+    let us = claim::hub_name(hub, copy.map(String::as_str));
+    if claim.hub == us && claim.contested_by.is_none() {
+        return None;
+    }
+    Some(format!(
+        "cluster {} is managed by another hub, {}; to let this hub manage it: windlass join {0} --take-over \
+         --member-context CONTEXT",
+        cluster.name_any(),
+        claim.whose()
+    ))
+}
+
+/// The placement that an unreadable binding belongs to.
+pub fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
+    let name = binding
+        .metadata
+        .labels
+        .as_ref()?
+        .get(labels::PARENT_PLACEMENT)?;
+    Some(ObjectKey::namespaced(&binding.key.namespace, name))
+}
+
+/// The placement that an AppliedWork says it is of; none before there were labels.
+pub fn placement_of(work: &AppliedWork) -> Option<ObjectKey> {
+    let name = work.labels().get(labels::PARENT_PLACEMENT)?;
+    let namespace = work.labels().get(labels::PARENT_NAMESPACE);
+    Some(ObjectKey::namespaced(
+        namespace.map(String::as_str).unwrap_or_default(),
+        name,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::work::AppliedWorkSpec;
+
+    use super::*;
+
+    #[test]
+    fn whose_a_cluster_is() {
+        // The hub that the claim names; who contests it; what tells this hub from copies; whether it is another's.
+        let rows = [
+            (None, None, None, false),
+            (Some("us"), None, None, false),
+            (Some("us/copy"), None, None, true),
+            (Some("us/copy"), None, Some("copy"), false),
+            (Some("us"), Some("x"), None, true),
+            (Some("them"), None, None, true),
+        ];
+        for (hub, contested, copy, is_another) in rows {
+            let mut work = AppliedWork::new(claim::NAME, AppliedWorkSpec::default());
+            let annotations = [
+                ("windlass.dev/hub-uid", hub),
+                ("windlass.dev/contested-by", contested),
+            ];
+            for (key, value) in annotations {
+                let value = value.map(|value| (key.to_owned(), value.to_owned()));
+                work.annotations_mut().extend(value);
+            }
+            let mut cluster = MemberCluster::default();
+            let copy = copy.map(|copy| (claim::COPY.to_owned(), copy.to_owned()));
+            cluster.annotations_mut().extend(copy);
+            let reported = claimed_by_another(&[work], &cluster, "us");
+            assert_eq!(reported.is_some(), is_another, "{hub:?} {contested:?}");
+            assert_eq!(claimed_by_another(&[], &cluster, "us"), None);
+        }
+    }
+}

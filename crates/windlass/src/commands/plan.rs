@@ -1,0 +1,182 @@
+//! `windlass plan`: previews a change of a placement.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use kube::Client;
+use prometheus::Registry;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_client::Failure;
+use windlass_client::plan::input::Input;
+use windlass_client::plan::{View, left_out, proposal};
+use windlass_views::naming::{self, fleet_name};
+use windlass_views::reference::{PLACEMENTS, Reference};
+
+use crate::flags::connection::Connection;
+use crate::flags::reference;
+use crate::flags::selection::Placeable;
+use crate::kubernetes::connect::reader;
+use crate::terminal::output::Output;
+
+#[derive(clap::Args)]
+#[command(after_help = "Examples:
+  windlass plan -f placement.yaml               preview a new or changed placement
+  windlass plan web --set spec.policy.numberOfClusters=5
+  windlass plan web -n team -f changed.yaml -o json
+  windlass plan web --delete -f renamed.yaml    preview the deletion of web, after renamed.yaml is applied
+
+The command changes nothing. It does not check rules that only the API server can check; for these, use
+kubectl apply --dry-run=server.")]
+pub struct Args {
+    /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Not needed with --file, unless the file
+    /// contains several.
+    placement: Option<String>,
+    /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// Manifest of the new or changed placement, or a folder with manifests; - reads standard input. Can be repeated.
+    #[arg(long, short, env = "WINDLASS_FILE")]
+    file: Vec<PathBuf>,
+    /// Change a field, such as spec.policy.numberOfClusters=5; can be repeated. The value is YAML; null removes the
+    /// field.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// Preview the deletion of PLACEMENT. Nothing is deleted.
+    #[arg(long, requires = "placement")]
+    delete: bool,
+    #[command(flatten)]
+    connection: Connection,
+    /// Output format.
+    #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+    output: Output,
+    /// Show the manifests as each cluster would get them.
+    #[arg(long, env = "WINDLASS_MANIFESTS")]
+    manifests: bool,
+    /// Show every cluster, including all that are not picked, and all that is left out.
+    #[arg(long, env = "WINDLASS_ALL")]
+    all: bool,
+    /// Use the same values as the hub.
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    placeable: Placeable,
+}
+
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        match (&self.placement, &self.file[..]) {
+            (None, []) => Err(proposal::UNNAMED.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The namespace that the arguments choose for the placement. `rp/app` may leave that to its manifest.
+    fn namespace(
+        &self,
+        named: Option<&Reference>,
+        manifests: &[Value],
+    ) -> Result<Option<String>, Failure> {
+        let chosen = self.namespace.as_deref();
+        let Some(named) = named.filter(|named| !named.is_bare()) else {
+            return Ok(chosen.map(str::to_owned));
+        };
+        let mut own = manifests.iter().map(|manifest| &manifest["metadata"]);
+        let of_manifest = own.find_map(|own| {
+            own["namespace"]
+                .as_str()
+                .filter(|namespace| !namespace.is_empty() && own["name"] == *named.name)
+        });
+        let chosen = chosen.or(of_manifest.filter(|_| named.namespace.is_none()));
+        let key = reference::key(named, chosen.unwrap_or_default(), &self.connection)?;
+        Ok(Some(key.namespace).filter(|namespace| !namespace.is_empty()))
+    }
+}
+
+/// The complete output for a placement.
+#[derive(Serialize)]
+struct Report<'a> {
+    #[serde(flatten)]
+    view: &'a View,
+    /// What the selectors match and clusters don't get.
+    #[serde(rename = "leftOut")]
+    left_out: Vec<left_out::Row>,
+    /// Requests that were sent to the hub, by verb.
+    requests: BTreeMap<String, u64>,
+}
+
+/// Connects, and finds out which placement the arguments mean.
+async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Failure> {
+    let named = args
+        .placement
+        .as_deref()
+        .map(|word| reference::parse(word, &PLACEMENTS));
+    let named = named.transpose()?;
+    let manifests = proposal::read_files(&args.file)?;
+    let namespace = args.namespace(named.as_ref(), &manifests)?;
+    let is_namespaced = namespace.is_some()
+        || manifests
+            .iter()
+            .any(|manifest| manifest["kind"] == "ResourcePlacement");
+    let client = reader(&args.connection.files(), registry, is_namespaced).await?;
+    let which = (
+        named.as_ref().map(|named| &*named.name),
+        namespace.as_deref(),
+    );
+    let usual = client.default_namespace();
+    let input = match args.delete {
+        true => Input::deletion(manifests, which, usual)?,
+        false => Input::change(&client, manifests, which, usual).await?,
+    };
+    let key = &input.subject.key;
+    if named.is_some_and(|named| !named.matches(key)) {
+        return Err(format!(
+            "the manifest is for {}, which has another kind",
+            naming::placement_text(key)
+        )
+        .into());
+    }
+    Ok((client, input))
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let (registry, filter) = (Registry::new(), args.placeable.filter()?);
+    let (client, input) = input(&args, &registry).await?;
+    let mut view = View::read(&client, input, &args.set, filter.clone()).await?;
+    let left_out = view.read_left_out(&client, filter).await;
+
+    if !args.manifests {
+        view.leave_out_manifests();
+    }
+    let preview = &view.preview;
+
+    let all = args.all || args.output == Output::Wide;
+    let text = view.text(&left_out, args.delete, all)?;
+
+    let report = Report {
+        view: &view,
+        left_out,
+        requests: requests(&registry),
+    };
+    args.output
+        .print(&text, &report, [fleet_name(&preview.kind, &preview.name)])?;
+    if !view.is_decided() && preview.deleting.is_none() {
+        return Err("no decision is possible; the condition says why".into());
+    }
+    Ok(())
+}
+
+/// What was sent so far, by verb.
+fn requests(registry: &Registry) -> BTreeMap<String, u64> {
+    let mut sent = BTreeMap::new();
+    for family in registry.gather() {
+        for metric in family.get_metric() {
+            let verb = metric
+                .get_label()
+                .iter()
+                .find(|label| label.name() == "verb");
+            let verb = verb.map_or("other", |label| label.value()).to_owned();
+            // Counts are whole numbers, far below the limit of a float.
+            *sent.entry(verb).or_default() += metric.get_counter().get_value() as u64;
+        }
+    }
+    sent
+}

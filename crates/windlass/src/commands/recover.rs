@@ -1,0 +1,174 @@
+//! `windlass recover`: clusters that keep a version of a placement which the hub does not know, as after a restore
+//! from a backup; and whose version counts.
+
+mod accept;
+mod agent;
+mod bindings;
+mod compare;
+mod differences;
+mod earlier;
+mod names;
+mod text;
+mod wanted;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use windlass_api::ObjectKey;
+use windlass_client::member_clusters::Members;
+use windlass_client::{Failure, objects};
+use windlass_cluster::clock;
+use windlass_hub::ApiFilter;
+use windlass_views::naming::fleet_name;
+
+use self::wanted::Wanted;
+use crate::flags::connection::Connection;
+use crate::flags::namespace::At;
+use crate::flags::selection::Placeable;
+use crate::flags::{reference, values};
+use crate::restore::kept::Kept;
+use crate::terminal::output::Output;
+use crate::terminal::stdio::print_line;
+
+/// How we appear in managedFields.
+pub const FIELD_MANAGER: &str = "windlass-recover";
+
+#[derive(clap::Args)]
+#[command(after_help = "Examples:
+  windlass recover                          show the versions that clusters keep, and the differences
+  windlass recover web --accept hub         deliver the hub's version of placement web
+  windlass recover web --accept cluster     bring the cluster's version back to the hub")]
+pub struct Args {
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Default: all placements.
+    placement: Option<String>,
+    /// Namespace of ResourcePlacements.
+    #[arg(
+        long,
+        short,
+        env = "WINDLASS_NAMESPACE",
+        default_value = "",
+        hide_default_value = true
+    )]
+    namespace: String,
+    /// Only the versions that this cluster keeps.
+    #[arg(long)]
+    cluster: Option<String>,
+    /// Which version to use. Without this flag, the command shows the differences and changes nothing.
+    #[arg(long)]
+    accept: Option<Accept>,
+    /// How long to wait for the result: 120, 120s or 2m. With --accept hub, this is the time for each group of
+    /// clusters.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    timeout: Duration,
+    #[command(flatten)]
+    connection: Connection,
+    /// Output format, if you don't use --accept.
+    #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+    output: Output,
+    /// Use the same values as the hub.
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    placeable: Placeable,
+}
+
+/// Which version to use.
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Accept {
+    /// The hub's version. It is delivered to the cluster.
+    Hub,
+    /// The cluster's version. It is brought back to the hub, and nothing changes on the cluster.
+    Cluster,
+}
+
+/// Which bindings are meant.
+struct Of {
+    placement: Option<ObjectKey>,
+    namespace: String,
+    cluster: Option<String>,
+}
+
+impl Args {
+    fn of(&self) -> Result<Of, Failure> {
+        let named = self.placement.as_deref();
+        let named = named.map(|word| reference::placement(word, &self.namespace, &self.connection));
+        let named = named.transpose()?;
+        Ok(Of {
+            namespace: match &named {
+                Some(placement) => placement.namespace.clone(),
+                None => self.namespace.clone(),
+            },
+            placement: named,
+            cluster: self.cluster.clone(),
+        })
+    }
+
+    /// This command with its flags, but for what is accepted.
+    fn command(&self) -> String {
+        let mut command = "windlass recover".to_owned();
+        if let Some(placement) = &self.placement {
+            command += &format!(" {placement}");
+        }
+        if let Some(cluster) = &self.cluster {
+            command += &format!(" --cluster {cluster}");
+        }
+        command + &self.at().flags()
+    }
+
+    fn at(&self) -> At {
+        At {
+            namespace: self.namespace.clone(),
+            connection: self.connection.clone(),
+        }
+    }
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let of = args.of()?;
+    let hub = args.at().hub(FIELD_MANAGER).await?;
+    let until = clock::monotonic() + args.timeout;
+    let bindings = bindings::bindings(hub.client(), &of).await?;
+    names::check(hub.client(), &of, &bindings).await?;
+    let all = bindings::among(bindings.objects, &of);
+    if !bindings.unreadable.is_empty() {
+        if args.accept.is_none() && !(all.is_empty() && args.output.is_text()) {
+            show(&args, hub.client(), all, &args.placeable.filter()?).await?;
+        }
+        objects::warn_unreadable(&bindings.unreadable);
+        return Err("the clusters of bindings that can't be read may keep a version, too; nothing was changed".into());
+    }
+    if all.is_empty() && args.output.is_text() {
+        print_line("the hub knows the version on every cluster: there is nothing to decide");
+        return Ok(());
+    }
+    let filter = args.placeable.filter()?;
+    match args.accept {
+        None => show(&args, hub.client(), all, &filter).await,
+        Some(Accept::Hub) => accept::hubs(&hub, &all, args.cluster.is_some(), args.timeout).await,
+        Some(Accept::Cluster) => accept::clusters(&hub, &all, filter, until).await,
+    }
+}
+
+async fn show(
+    args: &Args,
+    hub: &kube::Client,
+    all: Vec<Kept>,
+    filter: &ApiFilter,
+) -> Result<(), Failure> {
+    let found = match Members::of(hub).await {
+        Ok(members) => {
+            let wanted = Wanted::read(hub, &all, filter).await;
+            differences::read(&Arc::new(members), &all, &wanted).await
+        }
+        // Who may not ask clusters sees what is kept all the same.
+        Err(why) => all.iter().map(|_| Err(why.to_string())).collect(),
+    };
+    let views: Vec<text::View> = all
+        .iter()
+        .zip(found)
+        .map(|(kept, found)| text::View::of(kept, found))
+        .collect();
+    let names = all
+        .iter()
+        .map(|kept| fleet_name(kept.binding.kind_text(), &ObjectKey::of(&kept.binding).name));
+    args.output
+        .print(&text::of(&views, &args.command()), &views, names)
+}

@@ -1,0 +1,336 @@
+//! Somebody has decided whose version counts: that is made so, and waited for.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::Client;
+use windlass_api::ObjectKey;
+use windlass_api::binding::BindingState;
+use windlass_api::placement::RolloutStrategyType;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_client::member_clusters::{Members, Use};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Writer};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::owner::named_by;
+use windlass_rollout::resolve;
+use windlass_status::defaults::{EffectiveRolling, rollout_type};
+use windlass_status::ready::{Facts, Readiness, classify};
+
+use super::differences::work_of;
+use super::wanted::index_of;
+use super::{agent, earlier};
+use crate::restore::kept::{Kept, choose};
+use crate::restore::settle::{ClusterState, Followed, Keeper, late, mark, settle};
+use crate::restore::{self, Object, refused};
+use crate::terminal::stdio::print_line;
+
+/// How often a change is tried again that met somebody else's.
+const TRIES: usize = 5;
+
+/// Has the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for each
+/// group of clusters. A cluster that somebody has `chosen` does not wait for the others.
+pub async fn hubs(
+    hub: &Writer,
+    all: &[Kept],
+    chosen: bool,
+    timeout: Duration,
+) -> Result<(), Failure> {
+    let mut failed = false;
+    for (placement, mut kept) in by_placement(all) {
+        let followed = Followed::start(hub.client(), &placement);
+        let terms = Terms::read(hub.client(), &placement).await?;
+        if terms.type_ == RolloutStrategyType::External && !chosen {
+            let back = earlier::find(hub.client(), &placement, &kept).await;
+            let back = back.map_err(|error| api_failure("reading resource snapshots", &error))?;
+            for back in &back {
+                print_line(&back.explain(&placement));
+            }
+            failed |= !back.is_empty();
+            kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
+        }
+        let mut rest = &kept[..];
+        let mut tries = 0;
+        while !rest.is_empty() {
+            let free = if chosen {
+                rest.len()
+            } else {
+                free(&followed, rest, &terms, timeout).await?
+            };
+            let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
+            if marked == 0 && free > 0 && tries < TRIES {
+                // The hub has changed the binding: another cluster may have been given a new version meanwhile.
+                tries += 1;
+                clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+                continue;
+            }
+            tries = 0;
+            let (now, later) = rest.split_at(marked);
+            let until = clock::monotonic() + timeout;
+            let clusters = in_short(now);
+            let states = available(&followed, &clusters, &terms, until).await?;
+            let all = states.iter().all(|state| *state == ClusterState::Known);
+            for (Keeper { cluster, .. }, state) in clusters.iter().zip(states) {
+                print_line(&reported(&placement, cluster, state));
+            }
+            rest = later;
+            if marked == 0 || !all {
+                failed = true;
+                break;
+            }
+        }
+        if !rest.is_empty() {
+            print_line(&unchanged(&placement, rest));
+        }
+    }
+    if failed {
+        return Err("some clusters don't have the hub's version; see above".into());
+    }
+    Ok(())
+}
+
+fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
+    let has = format!("cluster {cluster} has the hub's version of placement {placement}");
+    match state {
+        ClusterState::Known => has,
+        ClusterState::Coming => format!("{has}, which is not available there yet"),
+        ClusterState::Failed(why) => {
+            format!("cluster {cluster} gets the hub's version of placement {placement}, but: {why}")
+        }
+        ClusterState::Waits => late(cluster, placement),
+    }
+}
+
+fn unchanged(placement: &ObjectKey, rest: &[&Kept]) -> String {
+    let clusters: Vec<&str> = rest.iter().map(|kept| kept.cluster()).collect();
+    let one = clusters.first().copied().unwrap_or_default();
+    format!(
+        "placement {placement}: nothing was changed on {}, because other clusters are not available yet; run the command \
+         again, or change one cluster now with --cluster {one}",
+        clusters.join(", ")
+    )
+}
+
+/// A placement as it is on the hub.
+async fn live(hub: &Client, placement: &ObjectKey) -> Result<Option<Placement>, ApiError> {
+    let api = api_in::<Placement>(hub.clone(), &placement.namespace);
+    let found = api.get_opt(&placement.name).await;
+    found.map_err(ApiError::from_kube)
+}
+
+/// What a placement says of its rollouts.
+struct Terms {
+    type_: RolloutStrategyType,
+    max_unavailable: Option<IntOrString>,
+    period: SignedDuration,
+}
+
+impl Terms {
+    async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
+        let found = live(hub, placement).await;
+        let found = found
+            .map_err(|error| api_failure(&format!("reading placement {placement}"), &error))?;
+        let strategy = found.and_then(|placement| placement.spec.strategy);
+        let type_ = rollout_type(strategy.as_ref());
+        let rolling = strategy.and_then(|strategy| strategy.rolling_update);
+        Ok(Self {
+            type_,
+            period: EffectiveRolling::of(rolling.as_ref()).unavailable_period,
+            max_unavailable: rolling.and_then(|rolling| rolling.max_unavailable),
+        })
+    }
+
+    fn readiness(&self, binding: &Binding) -> Readiness {
+        // What the binding asks for is not known here. A status of its generation is about that.
+        let mut binding = binding.clone();
+        if let Some(status) = &mut binding.status {
+            status.observed_digest = None;
+        }
+        let facts = Facts {
+            binding: &binding,
+            desired_digest: None,
+            unreachable: false,
+            unavailable_period: self.period,
+        };
+        classify(&facts, clock::now())
+    }
+}
+
+/// Brings what clusters have back to the hub.
+pub async fn clusters(
+    hub: &Writer,
+    all: &[Kept],
+    filter: ApiFilter,
+    until: Instant,
+) -> Result<(), Failure> {
+    let members = Members::of(hub.client()).await?;
+    let (mut ready, mut problems) = (Vec::new(), Vec::new());
+    for (placement, kept) in by_placement(all) {
+        match read(hub.client(), &members, &placement, &kept, &filter).await {
+            Ok(objects) => ready.push((placement, kept, objects)),
+            Err(why) => problems.extend(why),
+        }
+    }
+    if !problems.is_empty() {
+        return Err(refused(&problems).into());
+    }
+    for (placement, kept, objects) in &ready {
+        restore::write(hub, objects).await?;
+        settle(hub, placement, &in_short(kept), objects, &filter, until).await?;
+        let names: Vec<&str> = kept.iter().map(|kept| kept.cluster()).collect();
+        print_line(&format!(
+            "the hub now has the version of placement {placement} that runs on {}; nothing was changed there",
+            names.join(", ")
+        ));
+    }
+    Ok(())
+}
+
+fn in_short(all: &[&Kept]) -> Vec<Keeper> {
+    let short = |kept: &&Kept| Keeper {
+        cluster: kept.cluster().to_owned(),
+        record: kept.record.clone(),
+    };
+    all.iter().map(short).collect()
+}
+
+fn by_placement(all: &[Kept]) -> BTreeMap<ObjectKey, Vec<&Kept>> {
+    let mut groups: BTreeMap<ObjectKey, Vec<&Kept>> = BTreeMap::new();
+    for kept in all {
+        groups.entry(kept.placement.clone()).or_default().push(kept);
+    }
+    groups
+}
+
+/// What the hub had of a placement, read off a cluster; and whether all of it can be brought back.
+async fn read(
+    hub: &Client,
+    members: &Members,
+    placement: &ObjectKey,
+    kept: &[&Kept],
+    filter: &ApiFilter,
+) -> Result<Vec<Object>, Vec<String>> {
+    let one = |why: String| vec![why];
+    let then = format!(
+        "windlass recover {placement} --accept hub{}",
+        suggest::flags()
+    );
+    let source = choose(kept).map_err(one)?;
+    let overrides: Vec<String> = named_by(&source.binding.spec)
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    if !overrides.is_empty() {
+        return Err(one(format!(
+            "overrides changed the objects of placement {placement} on cluster {} ({}), so the hub can't restore the \
+             originals from there: apply the originals on the hub, then: {then}",
+            source.cluster(),
+            overrides.join(", ")
+        )));
+    }
+    let found = live(hub, placement).await.map_err(|error| {
+        one(format!(
+            "reading placement {placement} failed: {}",
+            error.message()
+        ))
+    })?;
+    let live = found.ok_or_else(|| one(format!("there is no placement {placement}")))?;
+    if rollout_type(live.spec.strategy.as_ref()) == RolloutStrategyType::External {
+        return Err(one(format!(
+            "placement {placement} rolls out only by update runs (strategy External): apply the objects that it \
+             selects on the hub, start a run, then: {then}"
+        )));
+    }
+    let objects = on_cluster(members, source).await;
+    let objects = objects.map_err(|why| {
+        let all = why.into_iter().map(|why| format!("{why}, then: {then}"));
+        all.collect::<Vec<_>>()
+    })?;
+    restore::check(hub, &live, true, &objects, filter.clone(), &then).await?;
+    Ok(objects)
+}
+
+/// The objects that a cluster has of a placement, as the hub had them.
+async fn on_cluster(members: &Members, kept: &Kept) -> Result<Vec<Object>, Vec<String>> {
+    let one = |why: String| vec![why];
+    if members.has_agent(kept.cluster()) {
+        let manifests = agent::manifests(members.hub(), kept).await.map_err(one)?;
+        return Ok(restore::objects(manifests));
+    }
+    let client = members
+        .connect(kept.cluster(), Use::Read)
+        .await
+        .map_err(one)?;
+    let member = Writer::new(client.clone(), super::FIELD_MANAGER);
+    let work = work_of(&member, kept).await.map_err(one)?;
+    restore::read(kept.cluster(), &client, &work).await
+}
+
+/// The states of the clusters, once their new version is available or the time is up.
+async fn available(
+    followed: &Followed,
+    clusters: &[Keeper],
+    terms: &Terms,
+    until: Instant,
+) -> Result<Vec<ClusterState>, Failure> {
+    let state = |of: &Keeper| {
+        let binding = followed.binding(&of.cluster);
+        let state = ClusterState::of(binding.as_deref(), &of.record);
+        match binding.map(|binding| terms.readiness(&binding)) {
+            Some(Readiness::Ready) | None => state,
+            Some(_) if state == ClusterState::Known => ClusterState::Coming,
+            Some(_) => state,
+        }
+    };
+    let check = || clusters.iter().map(state).collect::<Vec<_>>();
+    let is_over = |states: &Vec<ClusterState>| {
+        !states.contains(&ClusterState::Waits) && !states.contains(&ClusterState::Coming)
+    };
+    followed.when(check, is_over, until).await
+}
+
+/// How many of the clusters that keep a version may be changed now: none if too many others are unavailable, and stay
+/// so until the time is up.
+async fn free(
+    followed: &Followed,
+    rest: &[&Kept],
+    terms: &Terms,
+    timeout: Duration,
+) -> Result<usize, Failure> {
+    let check = || {
+        // A binding that can't be read may be unavailable.
+        if !followed.cache.is_synced() || !followed.cache.unreadable().is_empty() {
+            return 0;
+        }
+        // No budget is set, and clusters that are not available may wait for the run that waits for these.
+        if terms.type_ == RolloutStrategyType::External {
+            return 1;
+        }
+        let mut all = followed.cache.list();
+        all.retain(|binding| binding.metadata.deletion_timestamp.is_none());
+        let keeps = |binding: &Binding| {
+            rest.iter()
+                .any(|kept| kept.cluster() == binding.spec.target_cluster)
+        };
+        let latest = all.iter().filter_map(|binding| index_of(binding)).max();
+        // The rollout may change it at any moment, and does not wait for these.
+        let is_next = |binding: &Binding| {
+            binding.spec.state == BindingState::Bound && index_of(binding) < latest
+        };
+        // One that was given nothing yet may wait for these.
+        let unavailable = all.iter().filter(|binding| {
+            !keeps(binding)
+                && !binding.spec.resource_snapshot_name.is_empty()
+                && (is_next(binding) || terms.readiness(binding) != Readiness::Ready)
+        });
+        resolve(terms.max_unavailable.as_ref(), all.len())
+            .max(1)
+            .saturating_sub(unavailable.count())
+    };
+    let until = clock::monotonic() + timeout;
+    followed.when(check, |free| *free > 0, until).await
+}

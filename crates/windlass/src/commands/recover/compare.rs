@@ -1,0 +1,98 @@
+//! What two versions of manifests differ in.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube::core::DynamicObject;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_member::compare::covers;
+use windlass_member::extract::manifest_of;
+use windlass_member::object::has_hash_of;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+/// See the module.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Differences {
+    /// Objects that would be changed.
+    pub changed: Vec<Changed>,
+    /// Objects that would be created.
+    pub created: Vec<String>,
+    /// Objects that the hub's version does not have. They would stay, and belong to nobody.
+    pub released: Vec<String>,
+    /// Objects that the hub's version does not have, and that the cluster's agent would delete.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub deleted: Vec<String>,
+}
+
+/// An object that would be changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Changed {
+    /// The object.
+    pub object: String,
+    /// Where, as JSON pointers.
+    pub paths: Vec<String>,
+}
+
+/// An object that a cluster has.
+pub struct Had {
+    /// The object.
+    pub live: DynamicObject,
+    /// What was applied of it, where that may have fields that the hub's version does not have.
+    pub applied: Option<Value>,
+}
+
+/// What differs between the hub's version and what a cluster has: `inventory`, and of that `live`.
+pub fn between(
+    manifests: &[Arc<Manifest>],
+    inventory: &[ManifestId],
+    live: &BTreeMap<ManifestId, Had>,
+) -> Differences {
+    let mut found = Differences::default();
+    for manifest in manifests {
+        let object = manifest.id.to_string();
+        match live.get(&manifest.id) {
+            None => found.created.push(object),
+            Some(live) => {
+                let paths = changes(manifest, live);
+                if !paths.is_empty() {
+                    found.changed.push(Changed { object, paths });
+                }
+            }
+        }
+    }
+    let wanted: BTreeSet<ManifestId> = manifests.iter().map(|m| m.id.any_version()).collect();
+    let had = inventory.iter();
+    let surplus = had.filter(|id| !wanted.contains(&id.any_version()));
+    found.released = surplus.map(ToString::to_string).collect();
+    found
+}
+
+/// Where an apply of the manifest would change the object: also where what was applied before has a field that the
+/// manifest does not have.
+fn changes(manifest: &Manifest, had: &Had) -> Vec<String> {
+    let mut paths: BTreeSet<String> = BTreeSet::new();
+    let mut add = |manifest: &Manifest, live: &DynamicObject| {
+        let found = covers(manifest, live).err().into_iter().flatten();
+        paths.extend(found.map(|difference| difference.path));
+    };
+    add(manifest, &had.live);
+    if let Some(applied) = &had.applied
+        && let Ok(wanted) = serde_json::from_value(manifest.object.clone())
+    {
+        add(&Manifest::of_snapshot(applied.clone()), &wanted);
+    }
+    paths.into_iter().collect()
+}
+
+impl Had {
+    /// What the cluster has of a manifest.
+    pub fn of(manifest: &Manifest, live: DynamicObject) -> Self {
+        let may_differ =
+            !has_hash_of(&live, manifest) && manifest.object.get("stringData").is_none();
+        Self {
+            applied: may_differ.then(|| manifest_of(&live)).flatten(),
+            live,
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! What would change on a cluster if it got the hub's version. Never holds a value.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::core::GroupVersionKind;
+use kube::{Client, ResourceExt};
+use tokio::sync::Semaphore;
+use windlass_api::ObjectKey;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_client::member_clusters::{Members, Use, unanswered};
+use windlass_cluster::{Discovery, Writer, clock};
+use windlass_member::inventory::id_of;
+use windlass_member::object::FIELD_MANAGER;
+use windlass_plan::works::names as works;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::revision::text_of;
+
+use super::agent;
+use super::compare::{Differences, Had, between};
+use super::wanted::Wanted;
+use crate::restore::kept::Kept;
+
+/// Clusters that are asked at once.
+pub const AT_ONCE: usize = 16;
+
+/// What differs on each cluster, or why that can't be said.
+pub async fn read(
+    members: &Arc<Members>,
+    all: &[Kept],
+    wanted: &Wanted,
+) -> Vec<Result<Differences, String>> {
+    let places = Arc::new(Semaphore::new(AT_ONCE));
+    let begin = |kept: &Kept| {
+        let cluster = members.get(kept.cluster());
+        let none = BTreeMap::new();
+        let labels = cluster.map_or(&none, |cluster| cluster.labels());
+        let manifests = wanted.of(&kept.binding, labels);
+        let (members, places, kept) = (Arc::clone(members), Arc::clone(&places), kept.clone());
+        clock::spawn("differences", async move {
+            // The semaphore is never closed.
+            let _place = places.acquire().await;
+            let manifests =
+                manifests.map_err(|why| format!("can't determine the hub's version: {why}"))?;
+            if members.has_agent(kept.cluster()) {
+                return agent::differences(members.hub(), &kept, &manifests).await;
+            }
+            let client = members.connect(kept.cluster(), Use::Read).await?;
+            on_cluster(&client, &kept, &manifests).await
+        })
+    };
+    let tasks: Vec<_> = all.iter().map(begin).collect();
+    let mut found = Vec::with_capacity(tasks.len());
+    for task in tasks {
+        found.push(task.await.unwrap_or_else(|error| Err(error.to_string())));
+    }
+    found
+}
+
+async fn on_cluster(
+    client: &Client,
+    kept: &Kept,
+    manifests: &[Arc<Manifest>],
+) -> Result<Differences, String> {
+    let cluster = kept.cluster();
+    let member = Writer::new(client.clone(), FIELD_MANAGER);
+    let work = work_of(&member, kept).await?;
+    let inventory = inventory_of(&work);
+    let discovery = Discovery::new(client.clone());
+    let mut live = BTreeMap::new();
+    for manifest in manifests {
+        let id = &manifest.id;
+        let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        let asked = async {
+            match discovery.kind(&gvk).await? {
+                Some(kind) => {
+                    let namespace = id.namespace.as_deref();
+                    member.get_dyn(&kind.resource, namespace, &id.name).await
+                }
+                None => Ok(None),
+            }
+        };
+        if let Some(object) = asked.await.map_err(|error| unanswered(cluster, &error))? {
+            live.insert(id.clone(), Had::of(manifest, object));
+        }
+    }
+    let ids: Vec<ManifestId> = inventory.iter().map(id_of).collect();
+    Ok(between(manifests, &ids, &live))
+}
+
+/// The AppliedWork that has the version which a cluster keeps.
+///
+/// # Errors
+/// When there is none: the cluster has changed since the hub looked.
+pub async fn work_of(member: &Writer, kept: &Kept) -> Result<AppliedWork, String> {
+    let parent = works::parent(kept.placement.clone(), |_: &ObjectKey| false);
+    for name in [parent.usual_name(), parent.hashed_name()] {
+        let found = member.get::<AppliedWork>(None, &name).await;
+        let found = found.map_err(|error| unanswered(kept.cluster(), &error))?;
+        if let Some(work) = found.filter(|work| text_of(work) == Some(&*kept.record)) {
+            return Ok(work);
+        }
+    }
+    Err(format!(
+        "cluster {} now has another version of placement {}; try again",
+        kept.cluster(),
+        kept.placement
+    ))
+}
+
+/// What an AppliedWork lists.
+pub fn inventory_of(work: &AppliedWork) -> &[AppliedResourceMeta] {
+    let status = work.status.as_ref();
+    status
+        .and_then(|status| status.applied_resources.as_deref())
+        .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::core::DynamicObject;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::commands::recover::compare::Changed;
+
+    fn map(name: &str, data: &Value) -> Value {
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "web"}, "data": data})
+    }
+
+    /// An object on a cluster, with all its data applied by the hub.
+    fn applied(name: &str, data: &Value) -> DynamicObject {
+        let fields: serde_json::Map<String, Value> = data
+            .as_object()
+            .unwrap()
+            .keys()
+            .map(|key| (format!("f:{key}"), json!({})))
+            .collect();
+        let mut object = map(name, data);
+        object["metadata"]["managedFields"] = json!([{"manager": FIELD_MANAGER, "operation": "Apply",
+            "apiVersion": "v1", "fieldsType": "FieldsV1", "fieldsV1": {"f:data": fields}}]);
+        serde_json::from_value(object).unwrap()
+    }
+
+    #[test]
+    fn what_would_change() {
+        let wanted: Vec<Arc<Manifest>> = [
+            map("same", &json!({"a": "1"})),
+            map("changed", &json!({"a": "1", "b": "2"})),
+            map("lost", &json!({"a": "1"})),
+        ]
+        .into_iter()
+        .map(|object| Arc::new(Manifest::of_snapshot(object)))
+        .collect();
+        let live = [
+            applied("same", &json!({"a": "1"})),
+            applied("changed", &json!({"a": "secret", "c": "3"})),
+        ];
+        let live = live
+            .into_iter()
+            .map(|object| {
+                let id = Manifest::of_snapshot(serde_json::to_value(&object).unwrap()).id;
+                let wanted = wanted.iter().find(|manifest| manifest.id == id).unwrap();
+                (id, Had::of(wanted, object))
+            })
+            .collect();
+        let entry = |name: &str| Manifest::of_snapshot(map(name, &json!({}))).id;
+        let found = between(&wanted, &["same", "changed", "new"].map(entry), &live);
+        let expected = Differences {
+            changed: vec![Changed {
+                object: "ConfigMap web/changed".into(),
+                paths: vec!["/data/a".into(), "/data/b".into(), "/data/c".into()],
+            }],
+            created: vec!["ConfigMap web/lost".into()],
+            released: vec!["ConfigMap web/new".into()],
+            deleted: vec![],
+        };
+        assert_eq!(found, expected);
+    }
+}

@@ -1,0 +1,92 @@
+//! Clusters that the hub's version would take back, though the hub has the later one, too.
+//!
+//! A rolling update brings the latest version by itself, so the hub waits with the replacement until it has. With strategy
+//! External only an update run can: a run that the backup brought back may still bring an earlier version.
+
+use kube::Client;
+use windlass_api::ObjectKey;
+use windlass_cluster::ApiError;
+
+use super::wanted::index_of;
+use crate::restore::kept::Kept;
+use crate::restore::snapshots::groups;
+
+/// A cluster that would go back.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Back {
+    pub cluster: String,
+    /// Index of the resource snapshot that the cluster would get.
+    to: u64,
+    /// Index of the latest one.
+    latest: u64,
+}
+
+impl Back {
+    /// What to do about it.
+    pub fn explain(&self, placement: &ObjectKey) -> String {
+        let Self {
+            cluster,
+            to,
+            latest,
+        } = self;
+        format!(
+            "cluster {cluster} would go back to version {to} of placement {placement}, because no update run has \
+             deployed version {latest} there. Start an update run for version {latest}, and run this command again if \
+             the cluster still keeps its version. To go back to version {to} instead, use --cluster {cluster}"
+        )
+    }
+}
+
+/// The clusters among these, all of one placement, that would go back.
+pub async fn find(
+    hub: &Client,
+    placement: &ObjectKey,
+    kept: &[&Kept],
+) -> Result<Vec<Back>, ApiError> {
+    let latest = groups(hub, placement).await?.newest();
+    Ok(latest.map_or_else(Vec::new, |latest| earlier_than(latest.index, kept)))
+}
+
+fn earlier_than(latest: u64, kept: &[&Kept]) -> Vec<Back> {
+    let back = |kept: &&Kept| {
+        let to = index_of(&kept.binding)?;
+        // After a restore, the hub uses indexes again that clusters have recorded. A higher one is later all the same.
+        let goes_back = to < latest && kept.revision().is_some_and(|has| has.index > to);
+        goes_back.then(|| Back {
+            cluster: kept.cluster().to_owned(),
+            to,
+            latest,
+        })
+    };
+    kept.iter().filter_map(back).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::restore::kept::tests::kept;
+
+    #[test]
+    fn clusters_go_back_only_if_the_hub_has_something_later() {
+        // Their bindings name version 3.
+        let rows = [
+            ("d/u/5/h", 5, true),
+            ("d/u/5/h", 4, true),
+            ("d/u/5/h", 3, false),
+            ("d/u/3/h", 5, false),
+            ("d/u/2/h", 5, false),
+            ("d", 5, false),
+        ];
+        for (record, latest, goes_back) in rows {
+            let one = kept("east", record, "UnknownVersion");
+            let found = earlier_than(latest, &[&one]);
+            let expected = Back {
+                cluster: "east".to_owned(),
+                to: 3,
+                latest,
+            };
+            let expected: Vec<Back> = goes_back.then_some(expected).into_iter().collect();
+            assert_eq!(found, expected, "{record} with {latest}");
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Checks the names on the command line, so that a mistyped one gives no all-clear. A name that a binding has is
+//! valid, even if its placement or cluster no longer exists.
+
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{ApiResource, DynamicObject};
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_client::member_clusters::no_cluster;
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::Found;
+use windlass_views::naming;
+
+use super::Of;
+
+/// `bindings` are those of the chosen placements.
+pub async fn check(hub: &Client, of: &Of, bindings: &Found<Binding>) -> Result<(), Failure> {
+    if !bindings.unreadable.is_empty() {
+        return Ok(());
+    }
+    if bindings.objects.is_empty() {
+        match &of.placement {
+            Some(placement) => check_placement(hub, placement).await?,
+            None if of.namespace.is_empty() => {}
+            None => check_namespace(hub, &of.namespace).await?,
+        }
+    }
+    let is_bound = |cluster: &&String| {
+        bindings
+            .objects
+            .iter()
+            .any(|b| b.spec.target_cluster == **cluster)
+    };
+    match of.cluster.as_ref().filter(|cluster| !is_bound(cluster)) {
+        Some(cluster) => check_cluster(hub, cluster, of.placement.as_ref()).await,
+        None => Ok(()),
+    }
+}
+
+async fn check_placement(hub: &Client, key: &ObjectKey) -> Result<(), Failure> {
+    let kind = ApiResource::erase::<Placement>(&Scope::of_namespace(Some(&key.namespace)));
+    match exists(hub, &kind, key).await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(format!(
+            "there is no {}; to find what a lost placement has left on clusters: windlass orphans{}",
+            naming::placement_text(key),
+            suggest::flags()
+        )
+        .into()),
+        Err(error) => Err(api_failure("reading the placement", &error)),
+    }
+}
+
+async fn check_namespace(hub: &Client, name: &str) -> Result<(), Failure> {
+    match exists(
+        hub,
+        &ApiResource::erase::<Namespace>(&()),
+        &ObjectKey::cluster(name),
+    )
+    .await
+    {
+        // The user was allowed to list its bindings.
+        Ok(true) | Err(ApiError::Rejected(_)) => Ok(()),
+        Ok(false) => Err(format!("there is no namespace {name}").into()),
+        Err(error) => Err(api_failure("reading the namespace", &error)),
+    }
+}
+
+/// For a cluster without one of the bindings.
+async fn check_cluster(
+    hub: &Client,
+    name: &str,
+    placement: Option<&ObjectKey>,
+) -> Result<(), Failure> {
+    let found = exists(
+        hub,
+        &ApiResource::erase::<MemberCluster>(&()),
+        &ObjectKey::cluster(name),
+    )
+    .await;
+    match (found, placement) {
+        (Ok(false), _) => Err(no_cluster(name).into()),
+        (_, Some(placement)) => {
+            Err(format!("placement {placement} does not select cluster {name}").into())
+        }
+        (Ok(true), None) => Ok(()),
+        (Err(error), None) => Err(api_failure(
+            &format!("no binding names cluster {name}, and reading it"),
+            &error,
+        )),
+    }
+}
+
+async fn exists(hub: &Client, kind: &ApiResource, key: &ObjectKey) -> Result<bool, ApiError> {
+    let api: Api<DynamicObject> = match key.namespace.as_str() {
+        "" => Api::all_with(hub.clone(), kind),
+        namespace => Api::namespaced_with(hub.clone(), namespace, kind),
+    };
+    let found = api.get_metadata_opt(&key.name).await;
+    found
+        .map(|found| found.is_some())
+        .map_err(ApiError::from_kube)
+}

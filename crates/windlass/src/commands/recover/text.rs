@@ -1,0 +1,221 @@
+//! What clusters keep, in words and for programs.
+
+use serde::Serialize;
+use windlass_views::table::{cells, line, table};
+
+use super::compare::Differences;
+use super::wanted::index_of;
+use crate::restore::kept::Kept;
+
+/// Paths of an object that a person is shown.
+const PATHS: usize = 5;
+
+/// A cluster that keeps a version.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct View {
+    placement: String,
+    /// Absent for a ClusterResourcePlacement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespace: Option<String>,
+    cluster: String,
+    /// Index of the version that the hub would deliver.
+    hub_version: Option<u64>,
+    /// Index of the version that the cluster has.
+    cluster_version: Option<u64>,
+    reason: String,
+    /// What the hub's version would change on the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    differences: Option<Differences>,
+    /// Why that is not known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+}
+
+impl View {
+    /// Of a cluster, with what differs there or why that is not known.
+    pub fn of(kept: &Kept, found: Result<Differences, String>) -> Self {
+        let (differences, error) = match found {
+            Ok(differences) => (Some(differences), None),
+            Err(why) => (None, Some(why)),
+        };
+        let namespace = Some(&kept.placement.namespace).filter(|namespace| !namespace.is_empty());
+        Self {
+            placement: kept.placement.name.clone(),
+            namespace: namespace.cloned(),
+            cluster: kept.cluster().to_owned(),
+            hub_version: index_of(&kept.binding),
+            cluster_version: kept.revision().map(|revision| revision.index),
+            reason: kept.reason().to_owned(),
+            differences,
+            error,
+        }
+    }
+
+    fn name(&self) -> String {
+        match &self.namespace {
+            Some(namespace) => format!("{namespace}/{}", self.placement),
+            None => self.placement.clone(),
+        }
+    }
+
+    fn why(&self) -> &str {
+        match self.reason.as_str() {
+            "UnknownVersion" => "a version that the hub does not know",
+            "OtherPlacement" => "from an earlier placement with this name, or from another hub",
+            other => other,
+        }
+    }
+}
+
+/// All of it for people; `command` is what has listed it.
+pub fn of(views: &[View], command: &str) -> String {
+    let index =
+        |index: Option<u64>| index.map_or_else(|| "-".to_owned(), |index| index.to_string());
+    let mut rows = vec![cells([
+        "PLACEMENT",
+        "CLUSTER",
+        "ON THE HUB",
+        "ON THE CLUSTER",
+        "WHAT THE CLUSTER HAS",
+    ])];
+    rows.extend(views.iter().map(|view| {
+        vec![
+            view.name(),
+            view.cluster.clone(),
+            index(view.hub_version),
+            index(view.cluster_version),
+            view.why().to_owned(),
+        ]
+    }));
+    let mut text = table(&rows);
+    for (view, clusters) in alike(views) {
+        text += &format!(
+            "\nWhat the hub's version changes for {} on {}:\n",
+            view.name(),
+            clusters.join(", ")
+        );
+        match (&view.differences, &view.error) {
+            (Some(found), _) => text += &list(found),
+            (None, why) => {
+                let why = why.as_deref().unwrap_or_default();
+                text += &format!("  unknown: {}\n", line(why));
+            }
+        }
+    }
+    text + &format!(
+        "\nNothing changes on these clusters until you decide. To deliver the hub's version:\n  {command} --accept hub\n\
+         To keep what the clusters have, and bring it back to the hub:\n  {command} --accept cluster\n"
+    )
+}
+
+/// Clusters on which a placement would change in the same way stand together.
+fn alike(views: &[View]) -> Vec<(&View, Vec<&str>)> {
+    let mut groups: Vec<(&View, Vec<&str>)> = Vec::new();
+    for view in views {
+        let is_alike = |(first, _): &&mut (&View, Vec<&str>)| {
+            first.name() == view.name()
+                && first.differences == view.differences
+                && first.error == view.error
+        };
+        match groups.iter_mut().find(is_alike) {
+            Some((_, clusters)) => clusters.push(&view.cluster),
+            None => groups.push((view, vec![&view.cluster])),
+        }
+    }
+    groups
+}
+
+fn list(found: &Differences) -> String {
+    let mut text = String::new();
+    for changed in &found.changed {
+        let mut paths = changed.paths[..changed.paths.len().min(PATHS)].join(", ");
+        if changed.paths.len() > PATHS {
+            paths += &format!(" and {} more", changed.paths.len() - PATHS);
+        }
+        text += &format!("  changed   {}: {}\n", changed.object, line(&paths));
+    }
+    for object in &found.created {
+        text += &format!("  created   {object}\n");
+    }
+    for object in &found.released {
+        text += &format!("  released  {object}: it stays, without an owner\n");
+    }
+    for object in &found.deleted {
+        text += &format!("  deleted   {object}: by the cluster's agent, with any data in it\n");
+    }
+    if text.is_empty() {
+        text += "  nothing changes\n";
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::recover::compare::Changed;
+    use crate::restore::kept::tests::kept;
+
+    #[test]
+    fn what_people_see() {
+        let found = Differences {
+            changed: vec![Changed {
+                object: "ConfigMap web/c".into(),
+                paths: (1..=7).map(|n| format!("/data/{n}")).collect(),
+            }],
+            created: vec!["ConfigMap web/old".into()],
+            released: vec!["ConfigMap web/new".into()],
+            deleted: vec!["ConfigMap web/gone".into()],
+        };
+        let views = [
+            View::of(
+                &kept("east", "d/u/5/h", "UnknownVersion"),
+                Ok(found.clone()),
+            ),
+            View::of(&kept("far", "d/u/5/h", "UnknownVersion"), Ok(found)),
+            View::of(
+                &kept("north", "d", "OtherPlacement"),
+                Ok(Differences::default()),
+            ),
+            View::of(
+                &kept("west", "d/u/5/h", "UnknownVersion"),
+                Err("no\nanswer".into()),
+            ),
+        ];
+        let expected = "\
+PLACEMENT   CLUSTER   ON THE HUB   ON THE CLUSTER   WHAT THE CLUSTER HAS
+web         east      3            5                a version that the hub does not know
+web         far       3            5                a version that the hub does not know
+web         north     3            -                from an earlier placement with this name, or from another hub
+web         west      3            5                a version that the hub does not know
+
+What the hub's version changes for web on east, far:
+  changed   ConfigMap web/c: /data/1, /data/2, /data/3, /data/4, /data/5 and 2 more
+  created   ConfigMap web/old
+  released  ConfigMap web/new: it stays, without an owner
+  deleted   ConfigMap web/gone: by the cluster's agent, with any data in it
+
+What the hub's version changes for web on north:
+  nothing changes
+
+What the hub's version changes for web on west:
+  unknown: no answer
+
+Nothing changes on these clusters until you decide. To deliver the hub's version:
+  windlass recover --accept hub
+To keep what the clusters have, and bring it back to the hub:
+  windlass recover --accept cluster
+";
+        assert_eq!(of(&views, "windlass recover"), expected);
+        let json = serde_json::to_value(&views).unwrap();
+        assert_eq!(
+            json[0]["differences"]["changed"][0]["object"],
+            "ConfigMap web/c"
+        );
+        assert_eq!(
+            (&json[0]["hubVersion"], &json[0]["clusterVersion"]),
+            (&3.into(), &5.into())
+        );
+        assert_eq!(json[3]["error"], "no\nanswer");
+    }
+}

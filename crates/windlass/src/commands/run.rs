@@ -1,0 +1,181 @@
+//! `windlass run`: staged update runs, as a person watches and steers them. It asks for no more rights than
+//! on the kinds of runs.
+
+mod act;
+mod list;
+mod watch;
+
+use std::time::Duration;
+
+use kube::Api;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_client::Failure;
+use windlass_client::runs::read;
+use windlass_cluster::{Writer, clock};
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
+use windlass_views::run::{text, view};
+
+use crate::flags::namespace::At;
+use crate::flags::{reference, values};
+use crate::terminal::output::Output;
+
+/// How we appear in managedFields.
+const FIELD_MANAGER: &str = "windlass-run";
+
+#[derive(clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// List update runs.
+    List {
+        #[command(flatten)]
+        at: At,
+        /// List only the runs of this placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+        placement: Option<String>,
+        /// List all namespaces, even if one is set.
+        #[arg(long, short = 'A')]
+        all_namespaces: bool,
+        /// After the list, print each run that changes.
+        #[arg(long, short)]
+        watch: bool,
+        /// Output format.
+        #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+        output: Output,
+    },
+    /// Show a run: its stages, what they wait for, and its clusters.
+    Show {
+        /// Follow the run, as `run watch` does.
+        #[arg(long, short)]
+        watch: bool,
+        #[command(flatten)]
+        of: Which,
+        /// Output format.
+        #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+        output: Output,
+    },
+    /// Follow a run until it ends; fails if the run does not succeed. On a terminal, the output is updated in place.
+    /// Otherwise, each change is a line with the time in UTC.
+    Watch {
+        #[command(flatten)]
+        of: Which,
+        /// Output format.
+        #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+        output: Output,
+        /// Fail if the run takes longer: 60, 60s, 5m or 1h.
+        #[arg(long, env = "WINDLASS_TIMEOUT", value_parser = values::seconds)]
+        timeout: Option<Duration>,
+    },
+    /// Approve a stage of a run that waits for approval.
+    Approve {
+        #[command(flatten)]
+        of: Which,
+        /// Name of the stage; not needed if only one approval is pending.
+        stage: Option<String>,
+    },
+    /// Stop a run: it starts no more clusters, and waits for those in progress.
+    Stop(Which),
+    /// Resume a stopped run, or start an initialized one.
+    Resume(Which),
+    /// Start an initialized run, or resume a stopped one.
+    Start(Which),
+}
+
+/// Which run a command is about.
+#[derive(clap::Args)]
+struct Which {
+    /// The run: NAME, csur/NAME, sur/NAME or NAMESPACE/NAME.
+    run: String,
+    #[command(flatten)]
+    at: At,
+}
+
+impl Which {
+    fn key(&self) -> ObjectKey {
+        ObjectKey::namespaced(&self.at.namespace, &self.run)
+    }
+
+    fn api(&self, hub: &Writer) -> Api<UpdateRun> {
+        api_in(hub.client().clone(), &self.at.namespace)
+    }
+
+    async fn read(&self, hub: &Writer) -> Result<UpdateRun, Failure> {
+        read(hub, &self.key()).await
+    }
+}
+
+pub async fn run(mut args: Args) -> Result<(), Failure> {
+    if let Command::Show { of, .. }
+    | Command::Watch { of, .. }
+    | Command::Approve { of, .. }
+    | Command::Stop(of)
+    | Command::Resume(of)
+    | Command::Start(of) = &mut args.command
+    {
+        of.run = of.at.enter(&of.run, &RUNS)?.name;
+    }
+    match args.command {
+        Command::List {
+            mut at,
+            placement,
+            all_namespaces,
+            watch,
+            output,
+        } => {
+            if all_namespaces {
+                at.namespace.clear();
+            }
+            let of = placement
+                .map(|word| reference::parse(&word, &PLACEMENTS))
+                .transpose()?;
+            // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
+            let is_one =
+                |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
+            if let Some(of) = of.as_ref().filter(is_one) {
+                at.namespace = reference::key(of, &at.namespace, &at.connection)?.namespace;
+            }
+            list::run(&at, of.as_ref(), output, watch).await
+        }
+        Command::Show {
+            of,
+            output,
+            watch: true,
+        } => follow(&of, output, None).await,
+        Command::Show { of, output, .. } => {
+            let hub = of.at.hub(FIELD_MANAGER).await?;
+            let mut view = view::of(&of.read(&hub).await?);
+            let placements: Api<Placement> = api_in(hub.client().clone(), &of.at.namespace);
+            // Who may read runs alone sees what they say.
+            if let Ok(Some(placement)) = placements.get_opt(&view.placement).await {
+                view.explain(&placement);
+            }
+            let text = text::show(&view, &of.at.flags(), clock::now(), None);
+            output.print(&text, &view, [text::name(&view)])
+        }
+        Command::Watch {
+            of,
+            output,
+            timeout,
+        } => follow(&of, output, timeout).await,
+        Command::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
+        Command::Stop(of) => act::stop(&of).await,
+        Command::Resume(of) | Command::Start(of) => act::resume(&of).await,
+    }
+}
+
+async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
+    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let name = of.read(&hub).await?.spec.placement_name;
+    let placements = api_in(hub.client().clone(), &of.at.namespace);
+    let about = watch::About {
+        key: of.key(),
+        placement: ObjectKey::namespaced(&of.at.namespace, &name),
+        flags: of.at.flags(),
+    };
+    watch::follow(of.api(&hub), placements, &about, output, timeout).await
+}

@@ -1,0 +1,230 @@
+//! `windlass run start`, `stop`, `resume` and `approve`.
+
+use windlass_api::run::{RunState, TaskType};
+use windlass_client::Failure;
+use windlass_client::runs::{Approved, approve_request, others, set_state};
+use windlass_views::naming::run_text;
+use windlass_views::run::state::{Phase, TaskState};
+use windlass_views::run::step::{Step, over, resuming, stopping};
+use windlass_views::run::view::{self, View};
+use windlass_views::table::line;
+
+use super::{FIELD_MANAGER, Which};
+use crate::terminal::stdio::{self, print_line};
+
+pub async fn stop(of: &Which) -> Result<(), Failure> {
+    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let flags = of.at.flags();
+    let run = of.read(&hub).await?;
+    match stopping(&run)? {
+        Step::Nothing(why) => print_line(&why),
+        Step::To(state) => {
+            set_state(&hub, &run, state).await?;
+            print_line(&format!(
+                "{} is being stopped: it starts no more clusters, and waits for those in progress\nTo check it: \
+                 windlass run show {}{flags}\nTo resume it: windlass run resume {1}{flags}",
+                run_text(&of.key()),
+                of.run
+            ));
+        }
+    }
+    Ok(())
+}
+
+pub async fn resume(of: &Which) -> Result<(), Failure> {
+    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let flags = of.at.flags();
+    let run = of.read(&hub).await?;
+    match resuming(&run)? {
+        Step::Nothing(why) => print_line(&why),
+        Step::To(state) => {
+            let others = others(&hub, &run).await;
+            set_state(&hub, &run, state).await?;
+            for other in others {
+                print_line(&format!(
+                    "{other} of the same placement is in progress; it ends, because {} takes over",
+                    of.run
+                ));
+            }
+            let did = match run.spec.state.unwrap_or_default() {
+                RunState::Stop => "resumes",
+                _ => "starts",
+            };
+            print_line(&format!(
+                "{} {did}\nTo follow it: windlass run watch {}{flags}",
+                run_text(&of.key()),
+                of.run
+            ));
+        }
+    }
+    Ok(())
+}
+
+pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
+    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let run = of.read(&hub).await?;
+    let view = view::of(&run);
+    let flags = of.at.flags();
+    let (stage, request) = match asked(&view, stage, &flags)? {
+        Asked::Already(message) => return stdio::print(&format!("{message}\n")),
+        Asked::Pending(stage, request) => (stage, request),
+    };
+    match approve_request(&hub, &run, &request, "windlass run approve").await? {
+        Approved::Before => print_line(&format!(
+            "stage {stage} is already approved; the hub continues in a moment"
+        )),
+        Approved::By(user) => {
+            print_line(&approved(&stage, &request, user.as_deref()));
+            if view.state == Phase::Stopped {
+                print_line(&format!(
+                    "The run is stopped: the approval takes effect when you resume it (windlass run resume \
+                     {}{flags})",
+                    of.run
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
+    let by = by.map_or_else(
+        || "; this API server does not record by whom".to_owned(),
+        |by| format!(" by {}", line(by)),
+    );
+    format!("{request} is approved{by} (stage {stage})")
+}
+
+/// The approval that is meant.
+#[derive(Debug, PartialEq, Eq)]
+enum Asked {
+    /// Of that stage, by the request of that name.
+    Pending(String, String),
+    /// It was given before.
+    Already(String),
+}
+
+fn asked(view: &View, stage: Option<&str>, flags: &str) -> Result<Asked, Failure> {
+    if view.ended || view.state == Phase::Deleting {
+        return Err(over(view, "nothing to approve").into());
+    }
+    let pending = view::pending_approvals(view);
+    let Some(stage) = stage else {
+        return match pending.as_slice() {
+            [(stage, request)] => Ok(Asked::Pending((*stage).to_owned(), (*request).to_owned())),
+            [] => Err(format!(
+                "{} is not waiting for an approval: {}{}",
+                view.run,
+                view.state.text(),
+                if view.message.is_empty() {
+                    String::new()
+                } else {
+                    format!(" ({})", line(&view.message))
+                }
+            )
+            .into()),
+            several => {
+                let commands: Vec<String> = several
+                    .iter()
+                    .map(|(stage, _)| {
+                        format!("\n  windlass run approve {} {stage}{flags}", view.run)
+                    })
+                    .collect();
+                Err(format!(
+                    "more than one stage waits for approval; choose one: {}",
+                    commands.concat()
+                )
+                .into())
+            }
+        };
+    };
+    if let Some((stage, request)) = pending.iter().find(|(name, _)| *name == stage) {
+        return Ok(Asked::Pending((*stage).to_owned(), (*request).to_owned()));
+    }
+    not_pending(view, stage)
+}
+
+/// Why there is nothing to approve in a stage.
+fn not_pending(view: &View, stage: &str) -> Result<Asked, Failure> {
+    let Some(known) = view.stages.iter().find(|known| known.name == stage) else {
+        let names: Vec<&str> = view
+            .stages
+            .iter()
+            .map(|known| known.name.as_str())
+            .collect();
+        return Err(format!(
+            "{} has no stage {stage}; its stages are: {}",
+            view.run,
+            names.join(", ")
+        )
+        .into());
+    };
+    let mut approvals = known
+        .tasks
+        .iter()
+        .filter(|task| task.type_ == TaskType::Approval)
+        .peekable();
+    if approvals.peek().is_none() {
+        return Err(format!("stage {stage} needs no approval").into());
+    }
+    let open = approvals
+        .clone()
+        .find(|task| task.state == TaskState::Pending);
+    match open {
+        Some(task) => Err(format!(
+            "stage {stage} does not wait for its approval yet: the run needs it {} the stage; the run is: {}",
+            task.when,
+            view.state.text()
+        )
+        .into()),
+        None => {
+            let messages: Vec<String> = approvals.map(|task| line(&task.message)).collect();
+            Ok(Asked::Already(format!(
+                "stage {stage} is already approved: {}",
+                messages.join("; ")
+            )))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::runs::{asks, run};
+
+    use super::*;
+
+    #[test]
+    fn which_approval_is_meant() {
+        let one = view::of(&run("Run", &asks()));
+        let pending = Asked::Pending("canary".to_owned(), "web-3-after-canary".to_owned());
+        assert_eq!(asked(&one, None, "").unwrap(), pending);
+        assert_eq!(asked(&one, Some("canary"), "").unwrap(), pending);
+        for (stage, expected) in [
+            (
+                "prod",
+                "stage prod does not wait for its approval yet: the run needs it before the stage",
+            ),
+            (
+                "nowhere",
+                "web-3 has no stage nowhere; its stages are: canary, prod",
+            ),
+        ] {
+            let error = asked(&one, Some(stage), "").unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+        let mut two = run("Run", &asks());
+        let stages = two.status.as_mut().unwrap().stages_status.as_mut().unwrap();
+        let waits = stages[0].after_stage_task_status.as_ref().unwrap()[1]
+            .conditions
+            .clone();
+        stages[1].before_stage_task_status.as_mut().unwrap()[0].conditions = waits;
+        let error = asked(&view::of(&two), None, " -n web")
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains("windlass run approve web-3 canary -n web\n")
+                && error.ends_with("windlass run approve web-3 prod -n web"),
+            "{error}"
+        );
+    }
+}

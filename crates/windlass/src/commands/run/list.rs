@@ -1,0 +1,137 @@
+//! `windlass run list`.
+
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::scoped::{Placement, Scope, UpdateRun};
+use windlass_client::objects::list_metadata;
+use windlass_client::runs::refused;
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::cache::once::{self, Found};
+use windlass_cluster::{ApiError, clock};
+use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::owner::placement_of_run;
+use windlass_views::reference::Reference;
+use windlass_views::run::{text, view};
+
+use super::FIELD_MANAGER;
+use crate::flags::namespace::At;
+use crate::terminal::list::{Entry, print_list};
+use crate::terminal::list_watch::{self, Listing, Row};
+use crate::terminal::output::Output;
+
+/// Lists the runs of one placement, or of all.
+pub async fn run(
+    at: &At,
+    placement: Option<&Reference>,
+    output: Output,
+    watch: bool,
+) -> Result<(), Failure> {
+    let hub = at.hub(FIELD_MANAGER).await?;
+    let is_listed = |run: &UpdateRun| placement.is_none_or(|of| of.matches(&placement_of_run(run)));
+    let mut found = match watch && placement.is_none() {
+        true => Found::default(),
+        false => runs(hub.client(), &at.namespace).await?,
+    };
+    found.objects.retain(is_listed);
+    // Runs outlive their placement, so its name is valid as long as one of them has it.
+    if let Some(placement) = placement.filter(|_| found.objects.is_empty()) {
+        require_placement(hub.client(), &at.namespace, placement).await?;
+    }
+    if !watch {
+        let views: Vec<view::View> = found.objects.iter().map(view::of).collect();
+        return print_list(
+            output,
+            (&text::list(&views, output.is_wide(), clock::now()), ""),
+            &views,
+            views.iter().map(text::name),
+            &Entry::scoped::<UpdateRun>("run", &found.unreadable),
+        );
+    }
+    let listing = Listing {
+        kinds: list_watch::scopes::<UpdateRun>(&at.namespace),
+        namespace: &at.namespace,
+        name: None,
+        heading: text::heading(output.is_wide()),
+        name_field: "run",
+        describe: &|object, now| {
+            let run: UpdateRun = list_watch::typed(object)?;
+            let view = view::of(&run);
+            let row = Row {
+                name: text::name(&view),
+                cells: text::list_row(&view, output.is_wide(), now),
+                view: serde_json::to_value(&view)?,
+            };
+            Ok(is_listed(&run).then_some(row))
+        },
+        output,
+    };
+    listing.watch(hub.client(), None).await
+}
+
+/// The namespaced kind in a namespace; without one, both kinds.
+fn apis<K: Scoped>(hub: &Client, namespace: &str) -> Vec<Api<K>> {
+    match namespace {
+        "" => Scope::BOTH
+            .iter()
+            .map(|scope| Api::all_with(hub.clone(), scope))
+            .collect(),
+        namespace => vec![api_in(hub.clone(), namespace)],
+    }
+}
+
+async fn require_placement(
+    hub: &Client,
+    namespace: &str,
+    placement: &Reference,
+) -> Result<(), Failure> {
+    let (name, mut denied) = (&placement.name, None);
+    for api in apis::<Placement>(hub, namespace) {
+        match list_metadata(&api).await {
+            Ok(all) if all.iter().any(|one| placement.matches(&ObjectKey::of(one))) => {
+                return Ok(());
+            }
+            Ok(_) | Err(ApiError::NotFound(_)) => {}
+            Err(ApiError::Rejected(why)) => denied = Some(why),
+            Err(error) => return Err(api_failure("reading the placements", &error)),
+        }
+    }
+    let Some(why) = denied else {
+        let key = ObjectKey::namespaced(namespace, name);
+        return Err(format!("there is no placement {key}, and no update run for it").into());
+    };
+    eprintln!("windlass: can't check whether placement {name} exists: {why}");
+    Ok(())
+}
+
+/// The runs that the user may see. The newest comes last.
+async fn runs(hub: &Client, namespace: &str) -> Result<Found<UpdateRun>, Failure> {
+    let apis = apis::<UpdateRun>(hub, namespace);
+    let (mut all, mut denied) = (Found::default(), Vec::new());
+    for api in &apis {
+        match once::list(api, None).await {
+            Ok(found) => all.extend(found),
+            Err(error @ ApiError::Rejected(_)) => denied.push(error),
+            Err(ApiError::NotFound(_)) => {
+                let install = suggest::install_crds();
+                return Err(format!(
+                    "this API server has no update run kinds; to install them, run: {install}"
+                )
+                .into());
+            }
+            Err(error) => return Err(api_failure("reading the runs", &error)),
+        }
+    }
+    match denied.first() {
+        Some(error) if denied.len() == apis.len() => {
+            return Err(refused("reading the runs", error, namespace));
+        }
+        // Not in the output, which may be read by a program.
+        Some(error) => eprintln!("windlass: not all runs are shown: {}", error.message()),
+        None => {}
+    }
+    let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
+    all.objects
+        .stable_sort_by_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
+    Ok(all)
+}

@@ -1,0 +1,185 @@
+//! `windlass run watch`: follows a run until it has ended.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::Api;
+use tokio::sync::watch;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_client::{Failure, objects};
+use windlass_cluster::{Cache, clock};
+use windlass_views::naming::run_text;
+use windlass_views::run::state::Phase;
+use windlass_views::run::text;
+use windlass_views::run::view::{self, View};
+use windlass_views::table::line;
+
+use crate::kubernetes::wait;
+use crate::terminal::follow::{self, Progress};
+use crate::terminal::output::Output;
+use crate::terminal::screen::{Reader, Screen, Shown};
+
+/// How long the first answer may take.
+const FIRST: Duration = Duration::from_secs(30);
+/// Clusters in the table on a terminal.
+const ROWS: usize = 20;
+
+/// What is followed.
+pub struct About {
+    /// The run.
+    pub key: ObjectKey,
+    /// Its placement.
+    pub placement: ObjectKey,
+    /// See [`text::Flags`].
+    pub flags: String,
+}
+
+/// Follows a run. Fails unless it succeeds.
+pub async fn follow(
+    runs: Api<UpdateRun>,
+    placements: Api<Placement>,
+    about: &About,
+    output: Output,
+    limit: Option<Duration>,
+) -> Result<(), Failure> {
+    let (notifier, changes) = watch::channel(());
+    let also = notifier.clone();
+    let key = &about.key;
+    let cache = wait::watch_one("run", runs, &key.name, move |_| {
+        notifier.send_replace(());
+    });
+    // It says what clusters wait for. Who may not read it sees what the run says.
+    let name = &about.placement.name;
+    let placement = wait::watch_one("placement", placements, name, move |_| {
+        also.send_replace(());
+    });
+    let followed = until_ended((&cache, &placement), about, changes, Screen::here(output));
+    let result = follow::within(limit, followed, |seconds| {
+        let last = cache.get(key).map(|run| text::progress(&view::of(&run)));
+        let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
+        format!("the run did not end within {seconds} s: {last}")
+    });
+    let result = result.await;
+    cache.stop();
+    placement.stop();
+    result
+}
+
+async fn until_ended(
+    (cache, placements): (&Cache<UpdateRun>, &Cache<Placement>),
+    about: &About,
+    changes: watch::Receiver<()>,
+    screen: Screen,
+) -> Result<(), Failure> {
+    let until = clock::monotonic() + FIRST;
+    wait::first_answer(cache, "watching the run", until, Some("no answer")).await?;
+    let draw = |screen: &mut Screen| {
+        let run = objects::current(cache, &about.key)?
+            .ok_or_else(|| format!("{} has been deleted", run_text(&about.key)))?;
+        let mut view = view::of(&run);
+        if let Some(placement) = placements.get(&about.placement) {
+            view.explain(&placement);
+        }
+        let shown = Followed {
+            view: &view,
+            flags: &about.flags,
+        };
+        if screen.show(&shown, clock::now())? == Reader::Gone {
+            return Ok(Progress::Over);
+        }
+        if view.ended {
+            return verdict(&view).map(|()| Progress::Over);
+        }
+        Ok(Progress::Open)
+    };
+    follow::on_screen(changes, screen, draw).await
+}
+
+/// What a run that has ended means for the user who waited for it.
+fn verdict(view: &View) -> Result<(), Failure> {
+    if view.state == Phase::Succeeded {
+        return Ok(());
+    }
+    let message = line(&view.message);
+    Err(format!("{} {}: {message}", view.run, view.state.text()).into())
+}
+
+/// A run that is followed.
+struct Followed<'a> {
+    view: &'a View,
+    flags: &'a str,
+}
+
+impl Shown for Followed<'_> {
+    fn whole(&self, now: Timestamp) -> String {
+        text::show(self.view, self.flags, now, Some(ROWS))
+    }
+
+    fn line(&self) -> String {
+        text::progress(self.view)
+    }
+
+    fn name(&self) -> String {
+        text::name(self.view)
+    }
+
+    fn json(&self) -> Result<String, Failure> {
+        Ok(serde_json::to_string(self.view)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::runs::{asks, run};
+
+    use super::*;
+
+    #[test]
+    fn only_success_is_success() {
+        for (condition, expected) in [
+            (("Succeeded", "True", "UpdateRunSucceeded"), None),
+            (
+                ("Succeeded", "False", "UpdateRunFailed"),
+                Some("web-3 Failed: so it is"),
+            ),
+            (
+                ("Initialized", "False", "UpdateRunInitializedFailed"),
+                Some("web-3 Initialization failed: so it is"),
+            ),
+        ] {
+            let (type_, status, reason) = condition;
+            let run = run(
+                "Run",
+                &serde_json::json!({ "conditions": [{ "type": type_, "status": status, "reason": reason,
+                    "message": "so it\nis", "lastTransitionTime": "2026-01-01T00:00:00Z" }] }),
+            );
+            let view = view::of(&run);
+            assert!(view.ended);
+            let error = verdict(&view).err().map(|error| error.to_string());
+            assert_eq!(error.as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn a_change_is_a_line() {
+        let view = view::of(&run("Run", &asks()));
+        let now = "2026-01-01T12:00:05Z".parse().unwrap();
+        let shown = Followed {
+            view: &view,
+            flags: "",
+        };
+        let mut lines = Screen::new(Output::Table, false);
+        assert_eq!(
+            lines.next(&shown, now).unwrap().unwrap(),
+            "12:00:05 web-3 Waiting: Stage canary waits; 1 of 4 clusters done, 1 failed\n"
+        );
+        assert_eq!(lines.next(&shown, now).unwrap(), None);
+        let mut terminal = Screen::new(Output::Table, true);
+        let first = terminal.next(&shown, now).unwrap().unwrap();
+        assert!(
+            first.contains("to approve: windlass run approve web-3 canary"),
+            "{first}"
+        );
+    }
+}

@@ -1,0 +1,366 @@
+//! `windlass status`: how placements fare, or one of them on each cluster; and how Addons and objects of other kinds
+//! do. Of each: what it waits for, since when, and when that times out.
+
+mod idle;
+mod missing;
+mod read;
+mod silence;
+mod target;
+mod watch;
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::api::ApiResource;
+use kube::{Api, Client};
+use windlass_api::ObjectKey;
+use windlass_api::addon::{Addon, GROUP as ADDON_GROUP};
+use windlass_api::scoped::{Placement, Scope};
+use windlass_client::plan::left_out;
+use windlass_client::{Failure, api_failure, lease, objects};
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::{self, Found};
+use windlass_cluster::clock::now;
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::addon;
+use windlass_views::naming::placement_text;
+use windlass_views::object::Summary;
+use windlass_views::placement::{self, of_clusters, of_placements, view};
+use windlass_views::reference::{PLACEMENTS, Reference};
+use windlass_views::table::line;
+
+use self::idle::Among;
+use self::target::{KindNames, Target};
+use crate::exit;
+use crate::flags::connection::Connection;
+use crate::flags::selection::Placeable;
+use crate::flags::{reference, values};
+use crate::kubernetes::connect;
+use crate::terminal::list::{Entry, print_list};
+use crate::terminal::list_watch::{self, Listing, Row};
+use crate::terminal::output::Output;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// What to show: a placement (`web`, `crp/web`, `rp/app`, `team/app`), all Addons (`addons`), one Addon
+    /// (`addon/web`), or an object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
+    #[arg(value_name = "NAME | KIND.GROUP/NAME")]
+    what: Option<String>,
+    /// Name of the object, if the first argument is only its kind.
+    #[arg(value_name = "NAME", hide = true)]
+    name: Option<String>,
+    /// Namespace of the ResourcePlacement or of the object; without a name, list only the ResourcePlacements in this
+    /// namespace. Default: for one placement, a ClusterResourcePlacement; for a list, all placements; for other
+    /// kinds, the kubeconfig's namespace.
+    #[arg(
+        long,
+        short,
+        env = "WINDLASS_NAMESPACE",
+        default_value = "",
+        hide_default_value = true
+    )]
+    namespace: String,
+    /// List all namespaces, even if one is set.
+    #[arg(long, short = 'A')]
+    all_namespaces: bool,
+    #[command(flatten)]
+    connection: Connection,
+    /// Output format.
+    #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+    output: Output,
+    /// Follow the placement until its latest index is available on every cluster. On a terminal, the table is updated
+    /// in place. Otherwise, each change is a line with the time in UTC. For lists and other kinds, print each change
+    /// until you press Ctrl-C.
+    #[arg(long, short, env = "WINDLASS_WATCH")]
+    watch: bool,
+    /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
+    #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = values::seconds)]
+    timeout: Option<Duration>,
+    /// For the list of what is left out.
+    #[command(
+        flatten,
+        next_help_heading = "With --output wide, use the same values as the hub"
+    )]
+    placeable: Placeable,
+}
+
+pub async fn run(mut args: Args) -> Result<(), Failure> {
+    let target = Target::parse(args.what.as_deref(), args.name.as_deref())
+        .map_err(|why| exit::Exit::usage(&why))?;
+    if args.all_namespaces {
+        if args.what.is_some() && target != Target::Addons {
+            return Err(exit::Exit::usage(
+                "--all-namespaces works only for lists; use -n NAMESPACE",
+            )
+            .into());
+        }
+        args.namespace.clear();
+    }
+    let kubeconfig = args.connection.files();
+    let client = &windlass_client::connect(kubeconfig.read()?).await?;
+    let target = disambiguate(client, target, &args).await?;
+    // Objects of other kinds may be on any cluster, and a tenant may not list cluster-scoped kinds.
+    if args.namespace.is_empty()
+        && matches!(
+            target,
+            Target::Placements | Target::Addons | Target::Addon(_)
+        )
+    {
+        connect::require_hub_for(client, &kubeconfig, false).await?;
+    }
+    match target {
+        Target::Object(kind, name) => of_object(client, &kind, &name, &args).await,
+        Target::Placement(reference) => {
+            let key = reference::key(&reference, &args.namespace, &args.connection)?;
+            if key.namespace.is_empty() && args.namespace.is_empty() {
+                connect::require_hub_for(client, &kubeconfig, false).await?;
+            }
+            of_named(client, &key, &args).await
+        }
+        Target::Placements if args.watch => watch_placements(client, &args).await,
+        Target::Placements => of_all(client, &args).await,
+        Target::Addon(name) => {
+            let addon = read::addon(client, &name).await?;
+            if args.watch {
+                return watch_addons(client, Some(&name), &args).await;
+            }
+            let summary = addon::summary(&addon, now())?;
+            args.output.print(
+                &addon::text(&addon, now())?,
+                &summary.view(),
+                [summary.name(ADDON_GROUP)],
+            )
+        }
+        Target::Addons if args.watch => watch_addons(client, None, &args).await,
+        Target::Addons => of_addons(client, &args).await,
+    }
+}
+
+/// `team/app` names a ResourcePlacement or an object of the kind `team`. If both exist, it names the object.
+async fn disambiguate(client: &Client, target: Target, args: &Args) -> Result<Target, Failure> {
+    let word = args.what.as_deref().filter(|_| args.name.is_none());
+    let reference = word.and_then(|word| Reference::parse(word, &PLACEMENTS).ok());
+    let Some(reference) = reference.filter(|it| it.scope.is_none() && it.namespace.is_some())
+    else {
+        return Ok(target);
+    };
+    let key = reference::key(&reference, "", &args.connection)?;
+    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
+    let placement = api
+        .get_metadata_opt(&key.name)
+        .await
+        .map_err(ApiError::from_kube);
+    let is_placement = match (&target, placement) {
+        (Target::Addon(name), Ok(Some(_))) => read::addon(client, name).await.is_err(),
+        (Target::Object(kind, name), Ok(Some(_))) => {
+            read::object(client, kind, &args.namespace, name)
+                .await
+                .is_err()
+        }
+        (Target::Object(kind, _), placement) => {
+            let Err(no_kind) = kind.find(&read::kinds(client).await?).map(drop) else {
+                return Ok(target);
+            };
+            return Err(match placement {
+                Ok(_) => format!("there is no {}, and {no_kind}", placement_text(&key)).into(),
+                Err(error) => format!(
+                    "{}; {no_kind}",
+                    api_failure(&format!("reading {}", placement_text(&key)), &error)
+                )
+                .into(),
+            });
+        }
+        _ => false,
+    };
+    Ok(match is_placement {
+        true => Target::Placement(reference),
+        false => target,
+    })
+}
+
+async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
+    let found = read::addons(client).await?;
+    let summaries = found
+        .objects
+        .iter()
+        .map(|addon| addon::summary(addon, now()));
+    let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
+    let views: Vec<_> = summaries.iter().map(Summary::view).collect();
+    let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
+    let entry = |addon| Entry::of(ApiResource::erase::<Addon>(&()), "name", addon);
+    let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
+    let table = addon::texts(&found.objects, now())?;
+    print_list(args.output, (&table, ""), &views, names, &unreadable)
+}
+
+async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
+    let mut found = list(client, &args.namespace).await?;
+    silence::mark(client, &mut found.objects).await;
+    let list = &found.objects;
+    let mut notes = String::new();
+    if args.output.is_text() {
+        // An override may be meant for a placement that can't be read.
+        let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
+            true => Among::All,
+            false => Among::Some,
+        };
+        notes += &missing::text(&missing::read(client, &args.namespace, &found).await?);
+        notes += &idle::read(client, list, among).await?;
+        notes += &lease::warning(client, now()).await;
+    }
+    let views: Vec<_> = list
+        .iter()
+        .map(|placement| view::of(placement, None))
+        .collect();
+    print_list(
+        args.output,
+        (&of_placements(list, args.output.is_wide(), now()), &notes),
+        &views,
+        list.iter().map(placement::name),
+        &Entry::scoped::<Placement>("placement", &found.unreadable),
+    )
+}
+
+async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
+    let listing = Listing {
+        kinds: list_watch::scopes::<Placement>(&args.namespace),
+        namespace: &args.namespace,
+        name: None,
+        heading: placement::heading(args.output.is_wide()),
+        name_field: "placement",
+        describe: &|object, now| {
+            let placement: Placement = list_watch::typed(object)?;
+            Ok(Some(Row {
+                name: placement::name(&placement),
+                cells: placement::list_row(&placement, args.output.is_wide(), now),
+                view: serde_json::to_value(view::of(&placement, None))?,
+            }))
+        },
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Result<(), Failure> {
+    let listing = Listing {
+        kinds: vec![ApiResource::erase::<Addon>(&())],
+        namespace: "",
+        name,
+        heading: Summary::heading(),
+        name_field: "name",
+        describe: &|object, now| {
+            row(
+                &addon::summary(&list_watch::typed(object)?, now)?,
+                ADDON_GROUP,
+                now,
+            )
+        },
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+async fn of_object(
+    client: &Client,
+    kind: &KindNames,
+    name: &str,
+    args: &Args,
+) -> Result<(), Failure> {
+    let (kind, object) = read::object(client, kind, &args.namespace, name).await?;
+    if !args.watch {
+        let summary = Summary::of(&object, now());
+        return args.output.print(
+            &summary.text(now()),
+            &summary.view(),
+            [summary.name(&kind.group)],
+        );
+    }
+    let listing = Listing {
+        kinds: vec![kind.clone()],
+        namespace: object["metadata"]["namespace"].as_str().unwrap_or_default(),
+        name: Some(name),
+        heading: Summary::heading(),
+        name_field: "name",
+        describe: &|object, now| row(&Summary::of(object, now), &kind.group, now),
+        output: args.output,
+    };
+    listing.watch(client, args.timeout).await
+}
+
+async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), Failure> {
+    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
+    let placement = objects::get(&api, &key.name)
+        .await
+        .map_err(|error| api_failure("reading the placement", &error))?;
+    let mut placement = placement.ok_or_else(|| {
+        format!(
+            "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
+            placement_text(key)
+        )
+    })?;
+    if args.watch {
+        let stopped = lease::warning(client, now()).await;
+        if !stopped.is_empty() {
+            eprintln!("windlass: {}", stopped.trim());
+        }
+        return watch::follow(api, key, args.output, args.timeout).await;
+    }
+    silence::mark(client, std::slice::from_mut(&mut placement)).await;
+    let (clocks, unknown) = match read::clocks(client, &placement).await {
+        Ok(clocks) => (Some(clocks), String::new()),
+        // Who may read placements alone sees what they say.
+        Err(error) => {
+            let why = format!(
+                "can't determine when clusters time out: {}\n",
+                error.message()
+            );
+            (None, why)
+        }
+    };
+    let mut text = of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown;
+    if args.output == Output::Wide {
+        text += &format!("\n{}", placement::resources(&placement));
+        text += &match left_out::read(client, &placement, args.placeable.filter()?).await {
+            Ok(rows) => left_out::text(&rows, true),
+            // Who may read placements alone sees the note in the status.
+            Err(why) => format!("\n{}\n", line(&why)),
+        };
+    }
+    if args.output.is_text() {
+        text += &idle::read(client, std::slice::from_ref(&placement), Among::Some).await?;
+        text += &lease::warning(client, now()).await;
+    }
+    args.output.print(
+        &text,
+        &view::of(&placement, clocks.as_ref()),
+        [placement::name(&placement)],
+    )
+}
+
+/// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
+/// none.
+async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
+    let mut all = Found::default();
+    for scope in Scope::BOTH {
+        let api: Api<Placement> = match (scope, namespace) {
+            (Scope::Cluster, "") | (Scope::Namespaced, "") => Api::all_with(client.clone(), &scope),
+            (Scope::Cluster, _) => continue,
+            (Scope::Namespaced, namespace) => api_in(client.clone(), namespace),
+        };
+        match once::list(&api, None).await {
+            Ok(found) => all.extend(found),
+            Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}
+            Err(error) => return Err(api_failure("reading the placements", &error)),
+        }
+    }
+    Ok(all)
+}
+
+/// `group` is the object's API group.
+fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<Option<Row>, Failure> {
+    Ok(Some(Row {
+        name: summary.name(group),
+        cells: summary.row(now),
+        view: serde_json::to_value(summary.view())?,
+    }))
+}

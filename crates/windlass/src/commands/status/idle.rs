@@ -1,0 +1,80 @@
+//! Overrides that change nothing, and why.
+
+use kube::{Api, Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
+use windlass_api::scoped::Placement;
+use windlass_client::objects::{self, list_metadata};
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
+use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
+use windlass_plan::overrides::kind::Kind;
+use windlass_render::Placed;
+
+/// Which placements are looked at.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Among {
+    /// All of the hub: an override for none of them has no effect.
+    All,
+    /// Some: only overrides that may be meant for one of them count.
+    Some,
+}
+
+/// Names the overrides without effect, a line each. Users who may read only placements see none.
+pub async fn read(
+    client: &Client,
+    placements: &[Placement],
+    among: Among,
+) -> Result<String, Failure> {
+    let of_cluster: Vec<ClusterResourceOverride> = list(client).await?;
+    let of_namespace: Vec<ResourceOverride> = list(client).await?;
+    if of_cluster.is_empty() && of_namespace.is_empty() {
+        return Ok(String::new());
+    }
+    let clusters = list_metadata(&Api::<MemberCluster>::all(client.clone())).await;
+    let clusters = clusters.unwrap_or_default().into_iter();
+    let labels: Labels = clusters
+        .map(|cluster| (cluster.name_any(), cluster.labels().clone()))
+        .collect();
+    let keys: Vec<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
+    let all: Vec<Placed<'_>> = placements
+        .iter()
+        .zip(&keys)
+        .map(|(placement, key)| placed(placement, key, &labels))
+        .collect();
+    let reported = of_cluster.iter().filter_map(|of| line(of, &all, among));
+    let reported = reported.chain(of_namespace.iter().filter_map(|of| line(of, &all, among)));
+    Ok(reported.collect())
+}
+
+fn line<K: Kind>(of: &K, placements: &[Placed<'_>], among: Among) -> Option<String> {
+    let reported = match among {
+        Among::All => idle(of, placements)?,
+        Among::Some => {
+            let meant = |placement: &&Placed<'_>| of.as_override().may_mean(placement);
+            let meant: Vec<Placed<'_>> = placements.iter().filter(meant).cloned().collect();
+            if meant.is_empty() {
+                return None;
+            }
+            idle(of, &meant)?
+        }
+    };
+    Some(format!("\n{reported}\n"))
+}
+
+async fn list<K>(client: &Client) -> Result<Vec<K>, Failure>
+where
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    match once::list(&Api::<K>::all(client.clone()), None).await {
+        Ok(found) => {
+            objects::warn_unreadable(&found.unreadable);
+            Ok(found.objects)
+        }
+        Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Vec::new()),
+        Err(error) => Err(api_failure("reading the overrides", &error)),
+    }
+}

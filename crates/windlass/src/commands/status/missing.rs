@@ -1,0 +1,100 @@
+//! Placements of which only the bindings are left: what they placed stays on their clusters.
+
+use std::collections::BTreeMap;
+
+use kube::{Api, Client};
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::{ObjectKey, text};
+use windlass_client::objects::list_metadata;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::Found;
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::owner::placement_of;
+
+/// Counts the clusters on which each placement that does not exist has a binding. `placements` are those of the namespace;
+/// an empty namespace means both scopes.
+pub async fn read(
+    client: &Client,
+    namespace: &str,
+    placements: &Found<Placement>,
+) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
+    let mut missing = without(bound(client, namespace).await?, placements);
+    if !missing.is_empty() {
+        // Some may have been created since `placements` was read.
+        missing = without(missing, &super::list(client, namespace).await?);
+    }
+    Ok(missing)
+}
+
+fn without(
+    mut bound: BTreeMap<ObjectKey, usize>,
+    placements: &Found<Placement>,
+) -> BTreeMap<ObjectKey, usize> {
+    for placement in &placements.objects {
+        bound.remove(&ObjectKey::of(placement));
+    }
+    for placement in &placements.unreadable {
+        bound.remove(&placement.key);
+    }
+    bound
+}
+
+/// Counts the bindings of each placement.
+async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
+    let mut bound = BTreeMap::new();
+    for scope in Scope::BOTH {
+        let api: Api<Binding> = match (scope, namespace) {
+            (_, "") => Api::all_with(client.clone(), &scope),
+            (Scope::Cluster, _) => continue,
+            (Scope::Namespaced, namespace) => api_in(client.clone(), namespace),
+        };
+        match list_metadata(&api).await {
+            Ok(bindings) => {
+                for placement in bindings.iter().filter_map(placement_of) {
+                    *bound.entry(placement).or_default() += 1;
+                }
+            }
+            // Users who may read only placements still get their list.
+            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => {}
+            Err(error) => return Err(api_failure("reading the bindings", &error)),
+        }
+    }
+    Ok(bound)
+}
+
+/// Reports placements that have bindings but don't exist.
+pub fn text(missing: &BTreeMap<ObjectKey, usize>) -> String {
+    let describe = |(placement, clusters): (&ObjectKey, &usize)| {
+        let clusters = text::count(clusters, "cluster");
+        format!(
+            "\n{placement} does not exist, and what it placed stays on {clusters}. Create the placement again, or \
+             delete what is left, with its data: windlass orphans\n"
+        )
+    };
+    missing.iter().map(describe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_is_named() {
+        let bound = BTreeMap::from([
+            (ObjectKey::cluster("shop"), 3),
+            (ObjectKey::cluster("web"), 2),
+            (ObjectKey::namespaced("a", "b"), 1),
+        ]);
+        let mut found = Found::default();
+        found
+            .objects
+            .push(Placement::new("shop", Default::default()));
+        let text = text(&without(bound, &found));
+        for part in ["web does not exist", "on 2 clusters", "a/b does not exist"] {
+            assert!(text.contains(part), "{text}");
+        }
+        assert!(!text.contains("shop"), "{text}");
+        assert_eq!(super::text(&BTreeMap::new()), "");
+    }
+}

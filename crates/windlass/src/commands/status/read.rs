@@ -1,0 +1,128 @@
+//! Reads Addons, objects of other kinds, and the processing clocks of a placement.
+
+use kube::api::{Api, ApiResource, DynamicObject};
+use kube::{Client, ResourceExt};
+use serde_json::Value;
+use windlass_api::addon::Addon;
+use windlass_api::collections::StableSort;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::text::natural;
+use windlass_api::{ObjectKey, labels};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::cache::once::{self, Found};
+use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{ApiError, Discovery};
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::timeouts::{self, Clocks};
+
+use super::target::KindNames;
+
+/// All of them, by name.
+///
+/// # Errors
+/// What to do about it.
+pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
+    let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
+    let mut found = found.map_err(|error| api_failure("reading the Addons", &error))?;
+    found
+        .objects
+        .stable_sort_by_key(|addon| addon.metadata.name.as_deref().map(natural));
+    Ok(found)
+}
+
+/// One of them.
+///
+/// # Errors
+/// What to do about it.
+pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
+    let api: Api<Addon> = Api::all(client.clone());
+    let found = objects::get(&api, name)
+        .await
+        .map_err(|error| api_failure("reading the Addon", &error))?;
+    found.ok_or_else(|| {
+        format!("there is no Addon {name}; to list all Addons: windlass status addons").into()
+    })
+}
+
+/// Reads the clocks of a placement's clusters.
+///
+/// # Errors
+/// When bindings or clusters can't be read.
+pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
+    let namespace = placement.namespace().unwrap_or_default();
+    let bindings: Api<Binding> = api_in(client.clone(), &namespace);
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name_any());
+    let found = once::list(&bindings, Some(&label)).await?;
+    objects::warn_unreadable(&found.unreadable);
+    let mut bindings = found.objects;
+    if !timeouts::any_running(placement, &bindings) {
+        return Ok(Clocks::new());
+    }
+    let clusters: Api<MemberCluster> = Api::all(client.clone());
+    let clusters = once::list(&clusters, None).await?;
+    objects::warn_unreadable(&clusters.unreadable);
+    // Their clocks would seem to be paused.
+    for cluster in &clusters.unreadable {
+        bindings.retain(|binding| binding.spec.target_cluster != cluster.key.name);
+    }
+    Ok(timeouts::of(
+        placement,
+        bindings.iter(),
+        clusters.objects.iter(),
+    ))
+}
+
+/// Reads one.
+///
+/// # Errors
+/// What to do about it.
+pub async fn object(
+    client: &Client,
+    meant: &KindNames,
+    namespace: &str,
+    name: &str,
+) -> Result<(ApiResource, Value), Failure> {
+    let kinds = kinds(client).await?;
+    let kind = meant.find(&kinds)?;
+    let resource = &kind.resource;
+    let namespace = match (kind.namespaced, namespace) {
+        (false, _) => "",
+        (true, "") => client.default_namespace(),
+        (true, namespace) => namespace,
+    };
+    let api: Api<DynamicObject> = match namespace {
+        "" => Api::all_with(client.clone(), resource),
+        namespace => Api::namespaced_with(client.clone(), namespace, resource),
+    };
+    let key = ObjectKey::namespaced(namespace, name);
+    let found = api
+        .get_opt(name)
+        .await
+        .map_err(ApiError::from_kube)
+        .map_err(|error| api_failure(&format!("reading {} {key}", resource.kind), &error))?;
+    match found {
+        Some(found) => {
+            let mut found = serde_json::to_value(found)?;
+            found["apiVersion"] = Value::from(resource.api_version.clone());
+            found["kind"] = Value::from(resource.kind.clone());
+            Ok((resource.clone(), found))
+        }
+        None if kind.namespaced => Err(format!(
+            "there is no {} {key}; for another namespace, use -n NAMESPACE, and for another cluster --kubeconfig",
+            resource.kind
+        )
+        .into()),
+        None => Err(format!(
+            "there is no {} {key}; for another cluster, use --kubeconfig",
+            resource.kind
+        )
+        .into()),
+    }
+}
+
+/// The kinds that the API server has.
+pub async fn kinds(client: &Client) -> Result<Vec<KnownKind>, Failure> {
+    let kinds = Discovery::new(client.clone()).preferred().await;
+    kinds.map_err(|error| api_failure("listing the API server's kinds", &error))
+}

@@ -1,0 +1,272 @@
+//! What `windlass status` is asked about: `web`, `crp/web`, `addons`, `addon/web`, `runtimes.workloads.windlass.dev/web`.
+//!
+//! | words | what |
+//! |---|---|
+//! | none | all placements |
+//! | `NAME`, `crp/NAME`, `rp/NAME` | a placement, as in every command |
+//! | `addons` | all Addons |
+//! | `addon/NAME` | an Addon |
+//! | `KIND.GROUP/NAME`; `KIND/NAME` where only one group has it | an object of any kind |
+//!
+//! A kind is its plural, or its name in any case. `KIND NAME` is as good as `KIND/NAME`. `NAMESPACE/NAME` looks
+//! the same, so the caller asks the server which of them exists.
+
+use windlass_cluster::discovery::KnownKind;
+use windlass_views::reference::{PLACEMENTS, Reference};
+
+/// How to name things, for who did not.
+const FORMS: &str = "use NAME for a placement, addon/NAME for an Addon, and KIND.GROUP/NAME for another kind, \
+                     such as runtimes.workloads.windlass.dev/web";
+
+/// What is asked about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// All placements.
+    Placements,
+    /// A placement.
+    Placement(Reference),
+    /// All Addons.
+    Addons,
+    /// An Addon.
+    Addon(String),
+    /// An object of another kind.
+    Object(KindNames, String),
+}
+
+/// The names of a kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KindNames {
+    /// Plural or kind.
+    kind: String,
+    /// Its group; none if it was not given.
+    group: Option<String>,
+}
+
+impl Target {
+    /// Reads the words of a command line.
+    ///
+    /// # Errors
+    /// How to name things.
+    pub fn parse(what: Option<&str>, name: Option<&str>) -> Result<Self, String> {
+        let Some(what) = what else {
+            return Ok(Self::Placements);
+        };
+        let placement = |word: &str| Reference::parse(word, &PLACEMENTS).map(Self::Placement);
+        let (kind, name) = match (what.split_once('/'), name) {
+            (None, Some(name)) => (what, name),
+            (Some((kind, name)), None) => (kind, name),
+            (Some(_), Some(name)) => return Err(format!("unexpected argument {name}: {FORMS}")),
+            (None, None) if KindNames::of(what).are(&["addons"], windlass_api::addon::GROUP) => {
+                return Ok(Self::Addons);
+            }
+            (None, None) => return placement(what),
+        };
+        if PLACEMENTS.scope(kind).is_some() {
+            return placement(&format!("{kind}/{name}"));
+        }
+        if kind.is_empty() || name.is_empty() || name.contains('/') {
+            return Err(format!("{what:?} is not valid: {FORMS}"));
+        }
+        let (kind_names, name) = (KindNames::of(kind), name.to_owned());
+        Ok(match is_addon(&kind_names) {
+            true => Self::Addon(name),
+            false => Self::Object(kind_names, name),
+        })
+    }
+}
+
+fn is_addon(kind_names: &KindNames) -> bool {
+    kind_names.are(&["addon", "addons"], windlass_api::addon::GROUP)
+}
+
+impl KindNames {
+    fn of(text: &str) -> Self {
+        let (kind, group) = match text.split_once('.') {
+            Some((kind, group)) => (kind, Some(group.to_owned())),
+            None => (text, None),
+        };
+        Self {
+            kind: kind.to_ascii_lowercase(),
+            group,
+        }
+    }
+
+    fn are(&self, kinds: &[&str], group: &str) -> bool {
+        kinds.contains(&self.kind.as_str()) && self.group.as_deref().is_none_or(|is| is == group)
+    }
+
+    /// The kind that they mean, of those that a server has.
+    ///
+    /// # Errors
+    /// What to write instead.
+    pub fn find<'a>(&self, known: &'a [KnownKind]) -> Result<&'a KnownKind, String> {
+        let is_meant = |found: &&KnownKind| {
+            found.resource.plural == self.kind
+                || found.resource.kind.eq_ignore_ascii_case(&self.kind)
+        };
+        let named: Vec<&KnownKind> = known.iter().filter(is_meant).collect();
+        let meant = |found: &&&KnownKind| {
+            let group = self.group.as_ref();
+            group.is_none_or(|group| *group == found.resource.group)
+        };
+        let fit: Vec<&KnownKind> = named.iter().filter(meant).copied().collect();
+        match fit.as_slice() {
+            [one] => Ok(one),
+            [] if named.is_empty() => Err(format!(
+                "the API server has no kind {self}; to list its kinds, use kubectl api-resources (short names don't \
+                 work here)"
+            )),
+            [] => Err(format!(
+                "the API server has no kind {self}, but it has {}",
+                listed(&named)
+            )),
+            several => Err(format!(
+                "several kinds have the name {self}; choose one of {}",
+                listed(several)
+            )),
+        }
+    }
+}
+
+impl std::fmt::Display for KindNames {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.group {
+            Some(group) => write!(f, "{}.{group}", self.kind),
+            None => f.write_str(&self.kind),
+        }
+    }
+}
+
+fn listed(kinds: &[&KnownKind]) -> String {
+    let name = |kind: &&KnownKind| match kind.resource.group.as_str() {
+        "" => kind.resource.plural.clone(),
+        group => format!("{}.{group}", kind.resource.plural),
+    };
+    let names: Vec<String> = kinds.iter().map(name).collect();
+    names.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::core::{ApiResource, GroupVersionKind};
+
+    use super::*;
+
+    fn placement(word: &str) -> Target {
+        Target::Placement(Reference::parse(word, &PLACEMENTS).unwrap())
+    }
+
+    fn object(kind: &str, group: Option<&str>, name: &str) -> Target {
+        let kind_names = KindNames {
+            kind: kind.into(),
+            group: group.map(Into::into),
+        };
+        Target::Object(kind_names, name.into())
+    }
+
+    #[test]
+    fn what_words_mean() {
+        let addon = Target::Addon("web".into());
+        let runtime = object("runtimes", Some("workloads.windlass.dev"), "web");
+        let rows = [
+            (None, None, Target::Placements),
+            (Some("web"), None, placement("web")),
+            (Some("a.b"), None, placement("a.b")),
+            (Some("crp/addons"), None, placement("crp/addons")),
+            (Some("ResourcePlacement/web"), None, placement("rp/web")),
+            (
+                Some("rp.placement.kubernetes-fleet.io"),
+                Some("web"),
+                placement("rp/web"),
+            ),
+            (Some("addons"), None, Target::Addons),
+            (Some("Addons.addons.windlass.dev"), None, Target::Addons),
+            (Some("addon"), None, placement("addon")),
+            (Some("addon/web"), None, addon.clone()),
+            (Some("addons.addons.windlass.dev/web"), None, addon.clone()),
+            (Some("addon"), Some("web"), addon),
+            (
+                Some("addons.example.com/web"),
+                None,
+                object("addons", Some("example.com"), "web"),
+            ),
+            (
+                Some("runtimes.workloads.windlass.dev/web"),
+                None,
+                runtime.clone(),
+            ),
+            (
+                Some("runtimes.workloads.windlass.dev"),
+                Some("web"),
+                runtime,
+            ),
+            (Some("Runtime/a.b"), None, object("runtime", None, "a.b")),
+        ];
+        for (what, name, expected) in rows {
+            assert_eq!(Target::parse(what, name), Ok(expected), "{what:?} {name:?}");
+        }
+        for (what, name) in [
+            ("/web", None),
+            ("sites/", None),
+            ("a/b/c", None),
+            ("sites/a", Some("b")),
+            ("", Some("b")),
+        ] {
+            let reported = Target::parse(Some(what), name).unwrap_err();
+            assert!(reported.contains("KIND.GROUP/NAME"), "{reported}");
+        }
+    }
+
+    fn known(group: &str, kind: &str, plural: &str) -> KnownKind {
+        let kind = GroupVersionKind::gvk(group, "v1", kind);
+        KnownKind {
+            resource: ApiResource::from_gvk_with_plural(&kind, plural),
+            namespaced: true,
+            watchable: true,
+            preferred: true,
+        }
+    }
+
+    #[test]
+    fn which_kind_is_meant() {
+        let all = [
+            known("", "Pod", "pods"),
+            known("a.example.com", "Site", "sites"),
+            known("b.example.com", "Site", "sites"),
+            known("workloads.windlass.dev", "Runtime", "runtimes"),
+        ];
+        let find = |text: &str| {
+            let found = KindNames::of(text).find(&all);
+            found.map(|found| format!("{}/{}", found.resource.group, found.resource.kind))
+        };
+        for (text, expected) in [
+            ("pods", "/Pod"),
+            ("Pod", "/Pod"),
+            ("runtimes", "workloads.windlass.dev/Runtime"),
+            (
+                "runtime.workloads.windlass.dev",
+                "workloads.windlass.dev/Runtime",
+            ),
+            ("sites.b.example.com", "b.example.com/Site"),
+        ] {
+            assert_eq!(find(text).as_deref(), Ok(expected), "{text}");
+        }
+        for (text, expected) in [
+            (
+                "sites",
+                "several kinds have the name sites; choose one of sites.a.example.com, sites.b.example.com",
+            ),
+            (
+                "runtimes.windlass.dev",
+                "the API server has no kind runtimes.windlass.dev, but it has runtimes.workloads.windlass.dev",
+            ),
+            (
+                "rt",
+                "the API server has no kind rt; to list its kinds, use kubectl api-resources (short names don't work \
+                 here)",
+            ),
+        ] {
+            assert_eq!(find(text), Err(expected.to_owned()), "{text}");
+        }
+    }
+}

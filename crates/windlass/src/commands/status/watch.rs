@@ -1,0 +1,137 @@
+//! `windlass status NAME --watch`: follows a placement until it is where it is to be.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::Api;
+use tokio::sync::watch;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_client::{Failure, objects};
+use windlass_cluster::{Cache, clock};
+use windlass_views::naming::placement_text;
+use windlass_views::placement::progress::progress;
+use windlass_views::placement::view::{self, is_complete};
+use windlass_views::placement::{self, of_clusters};
+
+use crate::kubernetes::wait;
+use crate::terminal::follow::{self, Progress};
+use crate::terminal::output::Output;
+use crate::terminal::screen::{Reader, Screen, Shown};
+
+/// A placement that is complete may be so because the hub has yet to see a change that was just made: it
+/// has to stay complete for so long.
+const SETTLE: Duration = Duration::from_secs(1);
+/// How long the first answer may take.
+const FIRST: Duration = Duration::from_secs(30);
+/// Clusters in the table on a terminal.
+const ROWS: usize = 20;
+
+/// Follows a placement.
+pub async fn follow(
+    api: Api<Placement>,
+    key: &ObjectKey,
+    output: Output,
+    limit: Option<Duration>,
+) -> Result<(), Failure> {
+    let (notifier, changes) = watch::channel(());
+    let cache = wait::watch_one("placement", api, &key.name, move |_| {
+        notifier.send_replace(());
+    });
+    let followed = until_complete(&cache, key, changes, Screen::here(output));
+    let result = follow::within(limit, followed, |seconds| {
+        let last = cache.get(key).map(|placement| progress(&placement));
+        let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
+        format!("the rollout did not complete within {seconds} s: {last}")
+    });
+    let result = result.await;
+    cache.stop();
+    result
+}
+
+async fn until_complete(
+    cache: &Cache<Placement>,
+    key: &ObjectKey,
+    changes: watch::Receiver<()>,
+    screen: Screen,
+) -> Result<(), Failure> {
+    if tokio::time::timeout(FIRST, cache.wait_synced())
+        .await
+        .is_err()
+    {
+        let why = cache.last_error().unwrap_or_else(|| "no answer".to_owned());
+        return Err(format!("watching the placement failed: {why}").into());
+    }
+    let draw = |screen: &mut Screen| {
+        let placement = objects::current(cache, key)?
+            .ok_or_else(|| format!("{} has been deleted", placement_text(key)))?;
+        if screen.show(&*placement, clock::now())? == Reader::Gone {
+            return Ok(Progress::Over);
+        }
+        Ok(if is_complete(&placement) {
+            Progress::Settles(SETTLE)
+        } else {
+            Progress::Open
+        })
+    };
+    follow::on_screen(changes, screen, draw).await
+}
+
+impl Shown for Placement {
+    fn whole(&self, now: Timestamp) -> String {
+        format!(
+            "{}\n\n{}",
+            progress(self),
+            of_clusters(self, now, Some(ROWS), None)
+        )
+    }
+
+    fn line(&self) -> String {
+        progress(self)
+    }
+
+    fn name(&self) -> String {
+        placement::name(self)
+    }
+
+    fn json(&self) -> Result<String, Failure> {
+        Ok(serde_json::to_string(&view::of(self, None))?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::placements::{placement, rolling};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn each_change_is_shown_once() {
+        let now: Timestamp = "2026-01-01T12:00:05Z".parse().unwrap();
+        let later = now + Duration::from_secs(1);
+        let mut lines = Screen::new(Output::Table, false);
+        let first = lines.next(&rolling(), now).unwrap().unwrap();
+        assert!(first.starts_with("12:00:05 web 1/2 clusters"), "{first}");
+        assert!(first.ends_with("is not ready\n") && first.lines().count() == 1);
+        assert_eq!(lines.next(&rolling(), later).unwrap(), None);
+
+        let mut json = Screen::new(Output::Json, true);
+        let first = json.next(&rolling(), now).unwrap().unwrap();
+        assert!(serde_json::from_str::<Value>(&first).is_ok() && first.lines().count() == 1);
+        assert_eq!(json.next(&rolling(), later).unwrap(), None);
+
+        let mut terminal = Screen::new(Output::Table, true);
+        let first = terminal.next(&rolling(), now).unwrap().unwrap();
+        assert!(first.starts_with("\x1b[?7l\x1b[Jweb 1/2"), "{first:?}");
+        let drawn = first.matches('\n').count();
+        let second = terminal
+            .next(&placement("web", &json!({})), later)
+            .unwrap()
+            .unwrap();
+        assert!(
+            second.starts_with(&format!("\x1b[?7l\x1b[{drawn}A\x1b[J")),
+            "{second:?}"
+        );
+    }
+}

@@ -1,0 +1,250 @@
+//! `windlass wait`: waits until the objects that are on the hub now run on every selected cluster.
+//!
+//! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
+//! placement's generation hasn't changed. So the command also reads the objects, and runs the hub's planner on them.
+
+mod tolerance;
+
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use futures::stream::FuturesUnordered;
+use kube::Client;
+use tokio::sync::watch;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, backoff};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::{ApiError, clock};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::Proposal;
+use windlass_hub::preview::tenant::{self, Visible};
+use windlass_plan::placement::{plan, readiness};
+use windlass_views::naming;
+use windlass_views::table::line;
+
+use self::tolerance::Tolerance;
+use crate::exit::Exit;
+use crate::flags::connection::Connection;
+use crate::flags::selection::Placeable;
+use crate::flags::{reference, values};
+use crate::kubernetes::wait;
+use crate::terminal::stdio;
+
+const TIMED_OUT: u8 = 3;
+const STALLED: u8 = 4;
+/// How long the first answer may take.
+const FIRST: Duration = Duration::from_secs(30);
+/// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
+/// comparison is repeated, after a delay that doubles from the first value to the second.
+const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
+#[derive(clap::Args)]
+#[command(after_help = "Example:
+  kubectl apply -f app.yaml && windlass wait web --timeout 10m
+
+Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
+pub struct Args {
+    /// The placements: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+    #[arg(required = true)]
+    placement: Vec<String>,
+    /// Namespace of ResourcePlacements.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// How long to wait in total: 60, 60s, 5m or 1h.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    timeout: Duration,
+    /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
+    #[arg(long)]
+    status_only: bool,
+    /// How many selected clusters may be unreachable, whatever version they have: a number, or a percentage such as
+    /// 10%, which is rounded down.
+    #[arg(
+        long,
+        env = "WINDLASS_MAX_UNREACHABLE",
+        value_name = "N | N%",
+        default_value = "0"
+    )]
+    max_unreachable: Tolerance,
+    #[command(flatten)]
+    connection: Connection,
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    placeable: Placeable,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let namespace = args.namespace.as_deref().unwrap_or_default();
+    let keys = args
+        .placement
+        .iter()
+        .map(|what| reference::placement(what, namespace, &args.connection));
+    let keys = keys.collect::<Result<Vec<_>, _>>()?;
+    let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
+    let hub = windlass_client::connect(args.connection.files().read()?).await?;
+    let until = clock::monotonic() + args.timeout;
+    let terms = Terms {
+        filter: filter.as_ref(),
+        tolerance: args.max_unreachable,
+    };
+    let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
+        let mut last = waiting("The API server has not answered");
+        let waited =
+            tokio::time::timeout_at(until, until_settled(&hub, &key, terms, &mut last)).await;
+        waited.unwrap_or(Ok(()))?;
+        let (name, why) = (naming::placement_text(&key), line(&last.message));
+        let (code, problem) = match last.state {
+            State::Ready => {
+                stdio::print_line(&format!("{name} is ready: {why}"));
+                return Ok(());
+            }
+            State::Stalled => (STALLED, "is stalled".to_owned()),
+            State::Reconciling => (
+                TIMED_OUT,
+                format!("is not ready after {} s", args.timeout.as_secs()),
+            ),
+        };
+        Err(Exit {
+            code,
+            cause: Some(format!("{name} {problem}: {why}").into()),
+        }
+        .into())
+    };
+    let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();
+    all.try_collect().await
+}
+
+/// What counts as ready.
+#[derive(Clone, Copy)]
+struct Terms<'a> {
+    /// Without a filter, only the status is read.
+    filter: Option<&'a ApiFilter>,
+    tolerance: Tolerance,
+}
+
+/// Updates `last` until it is Ready or Stalled.
+async fn until_settled(
+    hub: &Client,
+    key: &ObjectKey,
+    terms: Terms<'_>,
+    last: &mut Readiness,
+) -> Result<(), Failure> {
+    let (notifier, mut changes) = watch::channel(());
+    let cache = wait::watch_one(
+        "placement",
+        api_in::<Placement>(hub.clone(), &key.namespace),
+        &key.name,
+        move |_| {
+            notifier.send_replace(());
+        },
+    );
+    wait::first_answer(
+        &cache,
+        "watching the placement",
+        clock::monotonic() + FIRST,
+        None,
+    )
+    .await?;
+    let mut rechecks = 0;
+    loop {
+        changes.mark_unchanged();
+        let placement = objects::current(&cache, key)?
+            .filter(|placement| placement.metadata.deletion_timestamp.is_none());
+        let placement = placement.ok_or_else(|| {
+            format!(
+                "{} does not exist, or is being deleted",
+                naming::placement_text(key)
+            )
+        })?;
+        let (mut found, mut pause) = (reported(&placement, terms.tolerance), Duration::MAX);
+        // A status in KubeFleet's form does not say that only unreachable clusters are left.
+        let may_be_done = found.state != State::Reconciling
+            || !terms.tolerance.is_zero() && Readiness::reported(&placement).is_none();
+        if let Some(filter) = terms.filter.filter(|_| may_be_done) {
+            found = confirmed(hub, &placement, (filter, terms.tolerance), found).await?;
+            pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
+            rechecks += 1;
+        }
+        if needs_attention(&found) && found.message != last.message {
+            eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
+        }
+        *last = found;
+        if last.state != State::Reconciling {
+            cache.stop();
+            return Ok(());
+        }
+        drop(tokio::time::timeout(pause, changes.changed()).await);
+    }
+}
+
+/// What the status says. With `--status-form=kubefleet`, it has no summary.
+fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
+    let status = placement.status.clone().unwrap_or_default();
+    let reported = Readiness::reported(placement);
+    let reported = reported.unwrap_or_else(|| Readiness::of(placement, &status));
+    tolerance.apply(reported, tolerance::count(&status))
+}
+
+/// Whether to tell the user at once, and not only after the timeout.
+fn needs_attention(found: &Readiness) -> bool {
+    found.state == State::Reconciling
+        && (found.is_blocked() || found.reason == READY_WHERE_REACHABLE)
+}
+
+/// Checks a reported result against the objects on the hub.
+async fn confirmed(
+    hub: &Client,
+    placement: &Placement,
+    (filter, tolerance): (&ApiFilter, Tolerance),
+    reported: Readiness,
+) -> Result<Readiness, Failure> {
+    let proposal = Proposal {
+        placement: placement.clone(),
+        exists: true,
+        filter: filter.clone(),
+    };
+    match tenant::read(hub, proposal).await {
+        Ok(visible) => Ok(compared(&visible, reported, tolerance)),
+        Err(error) if error.is_outage() => Ok(waiting(error.message())),
+        Err(ApiError::Rejected(why)) => {
+            Err(format!("{why}; to read only the placement, use --status-only").into())
+        }
+        Err(error) => Err(api_failure("reading the hub", &error)),
+    }
+}
+
+fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Readiness {
+    let state = &visible.state;
+    let plan = plan::plan(&state.picture);
+    let is_new = plan.creates_snapshot();
+    if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
+        return reported;
+    }
+    if is_new || !state.pending.is_empty() {
+        return waiting(
+            "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
+             command has the same flags for what can be placed",
+        );
+    }
+    if visible.refusal.is_some() {
+        // Without the clusters, only the hub can tell how far the rollout is.
+        return match tenant::is_status_current(state) || reported.state != State::Ready {
+            true => reported,
+            false => waiting("The rollout of the latest snapshot has not reached all clusters"),
+        };
+    }
+    let counts = plan::summary(&state.picture, &plan).counts();
+    let planned = plan::readiness(&state.picture, &plan);
+    let is_silent = planned.reason == READY_WHERE_REACHABLE;
+    let planned = tolerance.apply(planned, (counts.unreachable, counts.total));
+    if is_silent || planned.state == reported.state {
+        planned
+    } else {
+        waiting(&planned.message)
+    }
+}
+
+fn waiting(message: &str) -> Readiness {
+    Readiness::new(State::Reconciling, "Waiting", message)
+}

@@ -1,0 +1,32 @@
+//! Errors that set the exit code.
+
+use windlass_client::Failure;
+
+/// Ends a command with an exit code that has a meaning of its own.
+#[derive(Debug)]
+pub struct Exit {
+    pub code: u8,
+    /// The error to print, if there is one.
+    pub cause: Option<Failure>,
+}
+
+impl Exit {
+    /// A mistake in the command line that the parser can't detect. It has the same code as those that it can.
+    pub fn usage(message: &str) -> Self {
+        Self {
+            code: 2,
+            cause: Some(message.into()),
+        }
+    }
+}
+
+impl std::fmt::Display for Exit {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.cause {
+            Some(cause) => cause.fmt(f),
+            None => write!(f, "exit code {}", self.code),
+        }
+    }
+}
+
+impl std::error::Error for Exit {}

@@ -1,0 +1,9 @@
+//! Flags that several commands share, and the parsers of their values.
+
+pub mod connection;
+pub mod global;
+pub mod hub_flags;
+pub mod namespace;
+pub mod reference;
+pub mod selection;
+pub mod values;

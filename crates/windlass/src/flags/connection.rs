@@ -1,0 +1,118 @@
+//! The flags that choose clusters: kubeconfig files and their contexts.
+
+use std::path::{Path, PathBuf};
+
+use clap::builder::NonEmptyStringValueParser;
+use windlass_client::Failure;
+use windlass_cluster::kubeconfig::Files;
+
+use crate::exit::Exit;
+
+/// The hub, in commands about placements.
+#[derive(Clone, clap::Args)]
+pub struct Connection {
+    /// Kubeconfig file. Default: the one that kubectl uses.
+    #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
+    kubeconfig: Option<PathBuf>,
+    /// Context of the kubeconfig. Default: its current context.
+    #[arg(long, alias = "hub-context")]
+    context: Option<String>,
+}
+
+impl Connection {
+    pub fn files(&self) -> Files {
+        files(self.kubeconfig.as_deref(), self.context.as_deref())
+    }
+
+    /// The namespace that the context sets, if it sets one.
+    pub fn namespace(&self) -> Option<String> {
+        let config = self.files().read().ok()?;
+        let mut contexts = config.contexts.into_iter();
+        let current =
+            contexts.find(|context| Some(&context.name) == config.current_context.as_ref())?;
+        current
+            .context?
+            .namespace
+            .filter(|namespace| !namespace.is_empty())
+    }
+}
+
+/// The hub, in commands about member clusters.
+#[derive(clap::Args)]
+pub struct HubConnection {
+    /// Kubeconfig of the hub. Default: the one that kubectl uses.
+    #[arg(long, visible_alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
+    hub_kubeconfig: Option<PathBuf>,
+    /// Context of the hub. Default: the current context.
+    #[arg(long, visible_alias = "context")]
+    hub_context: Option<String>,
+}
+
+impl HubConnection {
+    pub fn files(&self) -> Files {
+        // A user who has pointed `status` at a hub with this variable expects `leave` to use it, too.
+        let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
+        files(
+            self.hub_kubeconfig.clone().or_else(shared).as_deref(),
+            self.hub_context.as_deref(),
+        )
+    }
+}
+
+/// A member that gives the hub credentials.
+#[derive(clap::Args)]
+pub struct MemberConnection {
+    /// Kubeconfig of the member, with administrator rights. Its credentials are not stored.
+    #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG")]
+    member_kubeconfig: Option<PathBuf>,
+    /// Context of the member. Without --member-kubeconfig, it comes from the hub's kubeconfig or from kubectl's.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    member_context: Option<String>,
+}
+
+impl MemberConnection {
+    /// There is no default, because the current context is usually the hub.
+    pub fn require(&self) -> Result<(), Failure> {
+        match (&self.member_kubeconfig, &self.member_context) {
+            (None, None) => Err(no_member()),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn files(&self, hub: &Files) -> Result<Files, Failure> {
+        let chosen = member(
+            hub,
+            self.member_kubeconfig.as_deref(),
+            self.member_context.as_deref(),
+        );
+        let files = chosen.ok_or_else(no_member)?;
+        // Report a mistyped name before anything changes.
+        files.read()?;
+        Ok(files)
+    }
+}
+
+fn no_member() -> Failure {
+    Exit::usage("choose the member with --member-context or --member-kubeconfig").into()
+}
+
+/// A file, or kubectl's files, with a context.
+pub fn files(path: Option<&Path>, context: Option<&str>) -> Files {
+    path.map_or_else(Files::kubectls, Files::from)
+        .with_context(context)
+}
+
+/// The kubeconfig of a member; none if neither flag is set.
+pub fn member(hub: &Files, path: Option<&Path>, context: Option<&str>) -> Option<Files> {
+    if path.is_some() {
+        return Some(files(path, context));
+    }
+    let shared = hub
+        .clone()
+        .with_context(Some(context.filter(|name| !name.is_empty())?));
+    Some(if shared.read().is_ok() {
+        shared
+    } else {
+        files(None, context)
+    })
+}

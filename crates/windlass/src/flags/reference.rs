@@ -1,0 +1,33 @@
+//! Resolves the names of placements and update runs on the command line. An invalid name is a usage error.
+
+use windlass_api::ObjectKey;
+use windlass_client::Failure;
+use windlass_views::reference::{Kinds, PLACEMENTS, Reference};
+
+use super::connection::Connection;
+use crate::exit::Exit;
+
+/// The placement that a word names. `namespace` is the value of `-n`, or empty.
+pub fn placement(
+    word: &str,
+    namespace: &str,
+    connection: &Connection,
+) -> Result<ObjectKey, Failure> {
+    Ok(key(&parse(word, &PLACEMENTS)?, namespace, connection)?)
+}
+
+pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, Exit> {
+    Reference::parse(word, kinds).map_err(|why| Exit::usage(&why))
+}
+
+/// The object's key. `chosen` is the value of `-n`, or empty.
+pub fn key(
+    reference: &Reference,
+    chosen: &str,
+    connection: &Connection,
+) -> Result<ObjectKey, Exit> {
+    // The variable is only a default, so it conflicts with nothing.
+    let is_default = std::env::var("WINDLASS_NAMESPACE").is_ok_and(|default| default == chosen);
+    let key = reference.resolve(chosen, is_default, || connection.namespace());
+    key.map_err(|why| Exit::usage(&why))
+}

@@ -1,0 +1,111 @@
+//! Parsers for the values of flags.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use windlass_status::duration;
+
+/// Flags that delete or force something have no variable, because an exported one would affect later commands.
+/// Warns if the user seems to rely on one.
+pub fn warn_if_set(flag: &str, is_given: bool) {
+    let variable = format!("WINDLASS_{}", flag.to_uppercase().replace('-', "_"));
+    if !is_given && std::env::var(&variable).is_ok_and(|value| yes(&value) == Ok(true)) {
+        eprintln!("windlass: {variable} is ignored; use --{flag}");
+    }
+}
+
+/// Reads a time as Go writes it (`1h30m`, `90s`, `1.5m`, `500ms`), or as a number of seconds. Has to be above 0.
+///
+/// # Errors
+/// What a time looks like.
+pub fn seconds(text: &str) -> Result<Duration, String> {
+    let whole = text
+        .parse::<u32>()
+        .map(|number| SignedDuration::from_secs(number.into()));
+    let time = whole.ok().or_else(|| duration::parse_flag(text));
+    time.filter(|time| time.is_positive() && *time < SignedDuration::MAX)
+        .and_then(|time| Duration::try_from(time).ok())
+        .ok_or_else(|| "use a duration such as 60, 60s, 5m or 1h30m".to_owned())
+}
+
+/// Reads a truth value as Go does.
+///
+/// # Errors
+/// What one looks like.
+pub fn yes(text: &str) -> Result<bool, String> {
+    match text {
+        "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
+        "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
+        _ => Err("use true or false".to_owned()),
+    }
+}
+
+/// Reads an address to listen on as Go does: `:8080` means every interface, `0` means nowhere.
+///
+/// # Errors
+/// What one looks like.
+pub fn address(text: &str) -> Result<Option<SocketAddr>, String> {
+    let whole = match text {
+        "0" | "" => return Ok(None),
+        _ if text.starts_with(':') => format!("0.0.0.0{text}"),
+        _ => text.to_owned(),
+    };
+    let address = whole.parse().map(Some);
+    address.map_err(|_| "use an address such as 127.0.0.1:8080 or :8080, or 0 for none".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn truths() {
+        for (text, expected) in [
+            ("true", Ok(true)),
+            ("1", Ok(true)),
+            ("F", Ok(false)),
+            ("false", Ok(false)),
+        ] {
+            assert_eq!(yes(text), expected, "{text}");
+        }
+        assert!(yes("yes").is_err() && yes("").is_err());
+    }
+
+    #[test]
+    fn addresses() {
+        for (text, expected) in [
+            (":8080", Some("0.0.0.0:8080")),
+            ("127.0.0.1:1", Some("127.0.0.1:1")),
+            ("[::1]:80", Some("[::1]:80")),
+            ("0", None),
+        ] {
+            let expected = expected.map(|address| address.parse().unwrap());
+            assert_eq!(address(text), Ok(expected), "{text}");
+        }
+        for text in ["8080", "localhost:80", ":x", ":70000"] {
+            assert!(address(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn times() {
+        for (text, expected) in [
+            ("60", 60_000),
+            ("60s", 60_000),
+            ("5m", 300_000),
+            ("1h", 3_600_000),
+            ("15m0s", 900_000),
+            ("1h30m", 5_400_000),
+            ("1.5s", 1500),
+            ("500ms", 500),
+        ] {
+            assert_eq!(seconds(text), Ok(Duration::from_millis(expected)), "{text}");
+        }
+        for text in [
+            "", "0", "0s", "0m0s", "s", "-1", "-1s", "1d", "60 s", "1m30", "1..5s", "1sm", "m1",
+        ] {
+            assert!(seconds(text).is_err(), "{text:?}");
+        }
+    }
+}

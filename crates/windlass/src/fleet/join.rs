@@ -1,0 +1,570 @@
+//! Gives the hub rights and credentials on a member. `join`, `migrate` and simulated fleets use it.
+
+mod account;
+pub mod address;
+pub mod claim;
+mod endpoint;
+pub mod identity;
+mod marks;
+pub mod register;
+
+use std::path::Path;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
+use k8s_openapi::api::rbac::v1::ClusterRole;
+use kube::api::{Api, DynamicObject, ListParams};
+use kube::core::{ApiResource, GroupVersionKind};
+use kube::{Client, ResourceExt};
+use serde_json::Value;
+use windlass_api::member::MemberCluster;
+use windlass_api::work::AppliedWork;
+use windlass_api::{labels, names};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::{ApiError, Writer, clock, files};
+use windlass_member::{credentials, install};
+
+use self::account::Account;
+use self::address::{Address, AddressFlags};
+use self::claim::{Joining, Verbosity};
+use self::identity::Candidate;
+use self::marks::Marks;
+use super::cleanup;
+use crate::flags::connection::{HubConnection, MemberConnection};
+use crate::flags::values;
+use crate::kubernetes::{connect, wait};
+use crate::terminal::stdio::print_line;
+
+/// How we appear in managedFields.
+const FIELD_MANAGER: &str = "windlass-join";
+/// How long a member's API server may take until something new works there.
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often to check whether an earlier cluster has left.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// Name of the cluster in the fleet.
+    #[arg(value_parser = cluster_name)]
+    name: String,
+    #[command(flatten)]
+    hub: HubConnection,
+    #[command(flatten)]
+    member: MemberConnection,
+    #[command(flatten)]
+    address: AddressFlags,
+    /// Rights of the hub on the member: all, or a YAML file with a list of RBAC rules or a ClusterRole. The minimum
+    /// rights the hub needs are added to those in the file.
+    #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
+    rights: String,
+    /// Take over a cluster that another hub manages. The other hub stops writing there. What runs there stays; this
+    /// hub takes over only what it places itself.
+    #[arg(long)]
+    pub take_over: bool,
+    /// Give the name to this cluster although another cluster has it. This cluster gets the other one's labels, taints
+    /// and placements. What runs on the other cluster stays, and gets no more changes.
+    #[arg(long)]
+    pub replace: bool,
+    #[command(flatten)]
+    marks: Marks,
+    /// How often the cluster's status is refreshed, in seconds.
+    #[arg(long, env = "WINDLASS_HEARTBEAT_PERIOD_SECONDS", value_parser = clap::value_parser!(i32).range(1..=600))]
+    heartbeat_period_seconds: Option<i32>,
+    /// Print only warnings and errors.
+    #[arg(long, short, env = "WINDLASS_QUIET")]
+    quiet: bool,
+    /// Also print the rights that the hub gets on the member.
+    #[arg(long, short, env = "WINDLASS_VERBOSE", conflicts_with = "quiet")]
+    verbose: bool,
+    /// How long to wait for an earlier cluster of this name that is still leaving.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    timeout: Duration,
+}
+
+impl Args {
+    pub fn check(&self) -> Result<(), Failure> {
+        self.marks.check()?;
+        self.member.require()
+    }
+}
+
+/// A name that a MemberCluster, and a label, may have.
+fn cluster_name(text: &str) -> Result<String, String> {
+    if text.len() < 64 && names::is_object_name(text) {
+        return Ok(text.to_owned());
+    }
+    Err("a cluster's name must have 1 to 63 characters (a-z, 0-9, - and .), and begin and end with a letter or digit".into())
+}
+
+pub async fn join(args: Args) -> Result<(), Failure> {
+    let name = &args.name;
+
+    let member = args.member.files(&args.hub.files())?;
+    let hub = connect::hub(args.hub.files(), FIELD_MANAGER).await?;
+    wait_until_left(&hub, name, args.timeout).await?;
+    let known: Option<MemberCluster> = hub
+        .get(None, name)
+        .await
+        .map_err(|error| api_failure("reading the MemberCluster", &error))?;
+    let known = known.as_ref();
+    known.map_or(Ok(()), |known| refuse_agent(known, args.replace))?;
+    let mut joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
+    joining.verbosity = match (args.quiet, args.verbose) {
+        (true, _) => Verbosity::Quiet,
+        (false, false) => Verbosity::Steps,
+        (false, true) => Verbosity::Rights,
+    };
+    let rules = rights(&args.rights)?;
+    let candidate = Candidate::check(&hub, (name, known), &member, args.replace).await?;
+    let former = register::former(&hub, &args, known, &candidate.uid).await?;
+    let address = args.address.resolve(&hub, name, &candidate).await?;
+    let made = make_credentials(&hub, name, (&candidate, &address), &rules, &mut joining).await?;
+    let registered = register::register(&hub, &args, (&candidate, &made.secret), former.as_ref());
+    made.finish(&hub, name, &joining, registered.await).await?;
+    if let Some(former) = former {
+        joining.print_line(&format!(
+            "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
+            marks::as_flags(&former.labels, &former.taints)
+        ));
+    }
+    joining.print_line(&format!(
+        "hub: MemberCluster {name} is in place; watch it with: kubectl get cluster {name}{}",
+        suggest::flags()
+    ));
+    warn_if_replaced(name, &candidate);
+    Ok(())
+}
+
+/// A cluster that has an agent does not lose it by the way. An agent that is about to take over would deliver to the
+/// replaced cluster.
+fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
+    let (name, flags) = (cluster.name_any(), suggest::flags());
+    let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
+    let state = if annotation(labels::DELIVERY) != Some(labels::DELIVERY_PUSH) {
+        "is already in the fleet and has an agent"
+    } else if replace && annotation(labels::MIGRATE_TO) == Some(labels::DELIVERY_PULL) {
+        "is about to get an agent"
+    } else {
+        return Ok(());
+    };
+    Err(format!(
+        "{name} {state}; to let the hub deliver to it instead: windlass migrate {name} --to push \
+         --member-context CONTEXT{flags}"
+    )
+    .into())
+}
+
+/// Says what stays on a cluster that has lost its name. Nothing is sent to that cluster: it may no longer exist.
+pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
+    let Some(other) = &candidate.replaces else {
+        return;
+    };
+    print_line(&format!(
+        "warning: {name} was another cluster before: {other}. Nothing was changed there: its apps keep running, and \
+         get no more changes. If it still exists, release the apps and remove the hub's rights there with:\n{}",
+        cleanup::clean_up()
+    ));
+}
+
+/// Credentials that the hub does not have yet.
+pub struct Credentials {
+    pub secret: Secret,
+    /// What to print once they are stored.
+    line: String,
+    account: Account,
+}
+
+impl Credentials {
+    /// Reports that they are stored, or else removes a new account.
+    pub async fn finish(
+        &self,
+        hub: &Writer,
+        name: &str,
+        joining: &Joining,
+        stored: Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        if let Err(failure) = stored {
+            let undone = self
+                .account
+                .undo_unless_used(hub, (name, &self.secret), joining, failure);
+            return Err(undone.await);
+        }
+        joining.print_line(&self.line);
+        Ok(())
+    }
+}
+
+/// Gives the hub rights on a member. If that fails, a new account is removed.
+pub async fn make_credentials(
+    hub: &Writer,
+    name: &str,
+    (candidate, address): (&Candidate, &Address),
+    rules: &Value,
+    joining: &mut Joining,
+) -> Result<Credentials, Failure> {
+    may_join(&candidate.member, joining).await?;
+    address.warn_if_loopback(hub).await;
+    let account = Account::find(&candidate.member).await?;
+    match grant(hub, name, (candidate, address), rules, joining).await {
+        Ok((secret, line)) => Ok(Credentials {
+            secret,
+            line,
+            account,
+        }),
+        Err(failure) => Err(account.undo(joining, failure).await),
+    }
+}
+
+/// Returns the Secret for the hub, and what to print once it is stored.
+async fn grant(
+    hub: &Writer,
+    name: &str,
+    (candidate, address): (&Candidate, &Address),
+    rules: &Value,
+    joining: &mut Joining,
+) -> Result<(Secret, String), Failure> {
+    let member = &candidate.member;
+    if joining.verbosity == Verbosity::Rights {
+        let rules = yaml_serde::to_string(rules)?;
+        print_line(&format!(
+            "{name}: rights of the hub on this cluster:\n{}",
+            rules.trim_end()
+        ));
+    }
+    install_on_member(hub, member, rules, joining).await?;
+    joining.print_line(&format!(
+        "{name}: the CRD AppliedWork and ServiceAccount {}/{} are in place",
+        names::HUB_NAMESPACE,
+        install::SERVICE_ACCOUNT
+    ));
+    let now = clock::now();
+    let mut token = credentials::request_token(member.client(), now)
+        .await
+        .map_err(|error| api_failure("requesting a token from the member", &error))?;
+    let lasting = match credentials::is_lasting(&token, now) {
+        true => None,
+        false => lasting_token(member).await,
+    };
+    let is_lasting = lasting.is_some();
+    token.secret = lasting.unwrap_or(token.secret);
+    let kubeconfig = credentials::kubeconfig(name, &address.endpoint, &token.secret);
+    address.try_out(&kubeconfig, candidate).await?;
+    let mut secret = credentials::secret(name, &kubeconfig, &token, now);
+    let mut valid = format!("valid until {}", token.expires);
+    if is_lasting {
+        credentials::note_lasting(&mut secret);
+        "valid as long as its ServiceAccount exists".clone_into(&mut valid);
+    }
+    credentials::note_cluster(&mut secret, &candidate.uid);
+    address.note(&mut secret);
+    let stored = format!(
+        "hub: its credentials, {valid}, are in Secret {}/{}",
+        names::HUB_NAMESPACE,
+        names::credentials_secret(name)
+    );
+    Ok((secret, stored))
+}
+
+/// The rules for the hub: all, or those of a file and the few that it can't do without.
+pub fn rights(choice: &str) -> Result<Value, Failure> {
+    if choice == "all" {
+        return Ok(install::all_rights());
+    }
+    let chosen = files::read(Path::new(choice)).map_err(|error| format!("--rights {error}"))?;
+    chosen_rights(chosen).map_err(|error| format!("--rights {choice}: {error}").into())
+}
+
+/// The rules of a list, or of the one role among objects.
+fn chosen_rights(chosen: Vec<Value>) -> Result<Value, Failure> {
+    let has_rules = |value: &Value| value.is_array() || value["rules"].is_array();
+    let mut found = chosen.into_iter().filter(has_rules);
+    let (rules, None) = (found.next(), found.next()) else {
+        return Err("the file has several lists of rules; keep only one ClusterRole".into());
+    };
+    let rules = match rules {
+        Some(Value::Object(mut role)) => role.remove("rules"),
+        other => other,
+    };
+    let Some(Value::Array(mut rules)) = rules else {
+        return Err("the file must have a list of RBAC rules or a ClusterRole".into());
+    };
+    rules.iter().try_for_each(check_rule)?;
+    if let Value::Array(own) = install::own_rights() {
+        rules.extend(own);
+    }
+    Ok(Value::Array(rules))
+}
+
+/// The API server would drop a misspelt field, and with it the limit that it sets.
+fn check_rule(rule: &Value) -> Result<(), Failure> {
+    const FIELDS: [&str; 5] = [
+        "apiGroups",
+        "resources",
+        "resourceNames",
+        "nonResourceURLs",
+        "verbs",
+    ];
+    let fields = rule
+        .as_object()
+        .ok_or("a rule must be an object with apiGroups, resources and verbs")?;
+    if let Some(field) = fields
+        .keys()
+        .find(|field| !FIELDS.contains(&field.as_str()))
+    {
+        return Err(format!("a rule can't have the field {field}").into());
+    }
+    if fields
+        .get("verbs")
+        .and_then(Value::as_array)
+        .is_none_or(Vec::is_empty)
+    {
+        return Err("a rule needs a list of verbs".into());
+    }
+    let resources = fields.get("resources").and_then(Value::as_array);
+    let mut resources = resources.into_iter().flatten().filter_map(Value::as_str);
+    if let Some(kind) = resources.find(|name| name.contains(|c: char| c.is_ascii_uppercase())) {
+        return Err(format!(
+            "{kind} is a kind, not a resource; use the lower-case plural name, such as deployments"
+        )
+        .into());
+    }
+    Ok(())
+}
+
+/// What an earlier cluster of this name leaves is cleaned up first: its end would take the new one along.
+async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<(), Failure> {
+    let until = clock::monotonic() + timeout;
+    let mut reported = false;
+    let left = wait::poll(until, POLL_INTERVAL, async || {
+        let cluster: Option<MemberCluster> = hub
+            .get(None, name)
+            .await
+            .map_err(|error| api_failure("reading the MemberCluster", &error))?;
+        if cluster.is_none_or(|cluster| cluster.metadata.deletion_timestamp.is_none()) {
+            return Ok(Some(()));
+        }
+        if !reported {
+            print_line(&format!(
+                "{name} is still leaving; waiting until it has left"
+            ));
+            reported = true;
+        }
+        Ok(None)
+    });
+    left.await?.ok_or_else(|| {
+        format!(
+            "{name} is still leaving after {} s; to see what it waits for: kubectl get cluster {name} -o yaml{flags}\n\
+             If the earlier cluster will not come back: windlass leave {name} --force{flags}",
+            timeout.as_secs(),
+            flags = suggest::flags()
+        )
+        .into()
+    })
+}
+
+/// Waits while another hub gives the cluster up. Fails when it keeps it.
+async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
+    let until = clock::monotonic() + READY_TIMEOUT;
+    let passes = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
+    let checked = wait::retry(until, POLL_INTERVAL, passes, async || {
+        joining.check(member).await
+    });
+    checked.await.map_err(|error| match error {
+        ApiError::Rejected(why) => why.into(),
+        error => api_failure("checking which hub manages the cluster", &error),
+    })
+}
+
+/// The hub's account, and in between the claim: from then on no other hub removes the account.
+async fn install_on_member(
+    hub: &Writer,
+    member: &Writer,
+    rules: &Value,
+    joining: &mut Joining,
+) -> Result<(), Failure> {
+    let until = clock::monotonic() + READY_TIMEOUT;
+    let role = loop {
+        may_join(member, joining).await?;
+        let gone = wait_for(|| earlier_rights_are_gone(member)).await;
+        gone.map_err(|error| {
+            api_failure(
+                "waiting for the deletion of the hub's earlier rights",
+                &error,
+            )
+        })?;
+        apply(member, windlass_api::crd::applied_work()?).await?;
+        let mut role = String::new();
+        for object in install::objects(rules) {
+            role = apply(member, object).await?.uid().unwrap_or_default();
+        }
+        let served = wait_for(|| served(member.client())).await;
+        served
+            .map_err(|error| api_failure("waiting for the member to serve AppliedWork", &error))?;
+        match joining.put(hub, member, &role).await {
+            Ok(()) => break role,
+            Err(error) if clock::monotonic() > until || !is_passing(&error) => {
+                return Err(api_failure("claiming the cluster", &error));
+            }
+            Err(_) => clock::sleep(POLL_INTERVAL).await,
+        }
+    };
+    for object in install::dependents(&role) {
+        apply(member, object).await?;
+    }
+    for object in install::guard(&role) {
+        if let Err(why) = apply(member, object).await {
+            print_line(&format!(
+                "warning: this cluster does not prevent users from deleting an AppliedWork and everything it owns: \
+                 {why}"
+            ));
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Whether another attempt may succeed.
+fn is_passing(error: &ApiError) -> bool {
+    error.is_outage() || matches!(error, ApiError::Conflict(_) | ApiError::AlreadyExists(_))
+}
+
+/// A token that does not expire, for a cluster that grants none for long. Without it the short one has to do.
+async fn lasting_token(member: &Writer) -> Option<String> {
+    match make_token(member).await {
+        Ok(token) => Some(token),
+        Err(error) => {
+            print_line(&format!(
+                "warning: the member issues only short-lived tokens, and creating a permanent one failed: {error}; \
+                 if the hub is down for longer than a token lasts, join the cluster again"
+            ));
+            None
+        }
+    }
+}
+
+async fn make_token(member: &Writer) -> Result<String, Failure> {
+    let namespace = Some(names::HUB_NAMESPACE);
+    let account: Option<ServiceAccount> = member.get(namespace, install::SERVICE_ACCOUNT).await?;
+    let account = account.ok_or("the hub's ServiceAccount no longer exists")?;
+    apply(member, credentials::token_secret(&account)).await?;
+    let until = clock::monotonic() + READY_TIMEOUT;
+    let token = wait::poll(until, POLL_INTERVAL / 5, async || {
+        let secret: Option<Secret> = member.get(namespace, credentials::TOKEN_SECRET).await?;
+        Ok(secret.as_ref().and_then(credentials::made_token))
+    });
+    let token = token.await?;
+    token.ok_or_else(|| "the member did not add a token to the Secret".into())
+}
+
+/// What the hub removed when the cluster left the last time would take along what is applied now.
+async fn earlier_rights_are_gone(member: &Writer) -> Result<(), ApiError> {
+    let role: Option<ClusterRole> = member.get(None, install::SERVICE_ACCOUNT).await?;
+    match role {
+        Some(role) if role.metadata.deletion_timestamp.is_some() => Err(ApiError::transient(
+            format!("ClusterRole {} is being deleted", install::SERVICE_ACCOUNT),
+        )),
+        _ => Ok(()),
+    }
+}
+
+async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure> {
+    let text = |pointer: &str| {
+        object
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .to_owned()
+    };
+    let (api_version, kind, name) = (text("/apiVersion"), text("/kind"), text("/metadata/name"));
+    let (group, version) = api_version.split_once('/').unwrap_or(("", &api_version));
+    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, &kind));
+    let object: DynamicObject = serde_json::from_value(object)?;
+    let applied = writer.apply_dyn(&resource, &object, true).await;
+    applied.map_err(|error| api_failure(&format!("applying {kind} {name} to the member"), &error))
+}
+
+/// Whether AppliedWork can be used with these credentials.
+async fn served(member: &Client) -> Result<(), ApiError> {
+    let api: Api<AppliedWork> = Api::all(member.clone());
+    api.list_metadata(&ListParams::default().limit(1))
+        .await
+        .map(drop)
+        .map_err(ApiError::from_kube)
+}
+
+/// Tries until it works; rights and kinds take a moment to be known.
+async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
+    let until = clock::monotonic() + READY_TIMEOUT;
+    wait::retry(until, Duration::from_millis(100), |_| true, attempt).await
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn names_that_a_label_can_hold() {
+        for name in ["a", "member-1", "eu.west-1", &"a".repeat(63)] {
+            assert!(cluster_name(name).is_ok(), "{name}");
+        }
+        for name in [
+            "",
+            "A",
+            "-a",
+            "a-",
+            "a..b",
+            ".a",
+            "a_b",
+            "a b",
+            "é",
+            &"a".repeat(64),
+        ] {
+            assert!(cluster_name(name).is_err(), "{name:?}");
+        }
+    }
+
+    #[test]
+    fn rights_of_a_file_get_what_the_hub_needs() {
+        let list = "- {apiGroups: [apps], resources: [deployments], verbs: ['*']}\n";
+        let role = format!("kind: ClusterRole\nrules:\n{list}");
+        let binding = "kind: ClusterRoleBinding\nroleRef: {name: w}\n";
+        let merged = "- &r {apiGroups: [''], resources: [pods], verbs: [get]}\n- {<<: *r, resources: [services]}";
+        let items = json!({"kind": "List", "items": [{"kind": "ClusterRole", "rules": [
+            {"apiGroups": ["apps"], "resources": ["deployments"], "verbs": ["*"]}]}]});
+        for (text, resource) in [
+            (list, "deployments"),
+            (&role, "deployments"),
+            (&format!("---\n{role}---\n{binding}"), "deployments"),
+            (&items.to_string(), "deployments"),
+            (merged, "pods"),
+        ] {
+            let rules = chosen_rights(files::values(text).unwrap()).unwrap();
+            assert_eq!(rules[0]["resources"], json!([resource]));
+            assert!(
+                rules.to_string().contains("appliedworks/finalizers"),
+                "{rules}"
+            );
+        }
+        for text in [
+            "kind: ClusterRole\n",
+            "all",
+            "[{verbs: get}]",
+            "[{apiGroups: [''], resources: [pods]}]",
+            "[pods]",
+            "[{resource: [pods], verbs: [get]}]",
+            "[{apiGroups: [apps], resources: [Deployment], verbs: [get]}]",
+            &format!("{role}---\n{role}"),
+        ] {
+            let chosen = files::values(text).unwrap();
+            assert!(chosen_rights(chosen).is_err(), "{text}");
+        }
+        assert!(
+            rights("/no/such/file")
+                .unwrap_err()
+                .to_string()
+                .contains("/no/such/file")
+        );
+    }
+}

@@ -1,0 +1,117 @@
+//! Removes the hub's account from a member after a failed first `join`. Nothing else would: the cluster is not in the
+//! fleet, so it can't leave.
+
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
+use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
+use kube::ResourceExt;
+use kube::core::ApiResource;
+use windlass_api::member::MemberCluster;
+use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::{ApiError, Propagation, Writer};
+
+use super::claim::Joining;
+use super::identity::stored_secret;
+use super::{earlier_rights_are_gone, wait_for};
+
+/// The hub's account on a member.
+pub struct Account {
+    member: Writer,
+    /// No part of it existed before this command.
+    is_new: bool,
+}
+
+impl Account {
+    /// Call this before the account is installed.
+    pub(super) async fn find(member: &Writer) -> Result<Self, Failure> {
+        let is_new = is_absent(member).await;
+        Ok(Self {
+            member: member.clone(),
+            is_new: is_new
+                .map_err(|error| api_failure("reading the hub's account on the member", &error))?,
+        })
+    }
+
+    /// Removes the account if it is new. Returns the failure, with what has happened to the account.
+    pub(super) async fn undo(&self, joining: &Joining, failure: Failure) -> Failure {
+        if !self.is_new {
+            return failure;
+        }
+        match self.remove(joining).await {
+            Ok(false) => failure,
+            Ok(true) => {
+                format!("{failure}\nThe account that this command created on the member is removed")
+                    .into()
+            }
+            Err(error) => left_behind(&failure, error.message()),
+        }
+    }
+
+    /// As [`Self::undo`], after a write to the hub has failed. The hub may have the credentials nevertheless.
+    pub async fn undo_unless_used(
+        &self,
+        hub: &Writer,
+        (name, secret): (&str, &Secret),
+        joining: &Joining,
+        failure: Failure,
+    ) -> Failure {
+        if !self.is_new {
+            return failure;
+        }
+        match withdraw(hub, name, secret).await {
+            Ok(true) => self.undo(joining, failure).await,
+            Ok(false) => failure,
+            Err(error) => left_behind(&failure, &error.to_string()),
+        }
+    }
+
+    /// Whether there was anything to remove. The ClusterRole owns the rest.
+    async fn remove(&self, joining: &Joining) -> Result<bool, ApiError> {
+        let member = &self.member;
+        let Some(role) = member.get::<ClusterRole>(None, SERVICE_ACCOUNT).await? else {
+            return Ok(false);
+        };
+        // All hubs share the account, and another one may have joined the cluster in the meantime.
+        if joining.is_claimed_by_another(member).await? {
+            return Ok(false);
+        }
+        let (kind, uid) = (ApiResource::erase::<ClusterRole>(&()), role.uid());
+        let foreground = Propagation::Foreground;
+        member
+            .delete_dyn(&kind, None, SERVICE_ACCOUNT, uid.as_deref(), foreground)
+            .await?;
+        wait_for(|| earlier_rights_are_gone(member)).await?;
+        Ok(true)
+    }
+}
+
+/// An account that is being deleted counts as absent, because `join` waits until it is gone.
+async fn is_absent(member: &Writer) -> Result<bool, ApiError> {
+    if let Some(role) = member.get::<ClusterRole>(None, SERVICE_ACCOUNT).await? {
+        return Ok(role.metadata.deletion_timestamp.is_some());
+    }
+    let account: Option<ServiceAccount> = member.get(Some(HUB_NAMESPACE), SERVICE_ACCOUNT).await?;
+    let binding: Option<ClusterRoleBinding> = member.get(None, SERVICE_ACCOUNT).await?;
+    Ok(account.is_none() && binding.is_none())
+}
+
+/// Deletes these credentials on the hub, unless a MemberCluster uses them. Returns whether the hub is without them.
+async fn withdraw(hub: &Writer, name: &str, secret: &Secret) -> Result<bool, Failure> {
+    let stored = stored_secret(hub, name).await?;
+    let Some(stored) = stored.filter(|stored| stored.data == secret.data) else {
+        return Ok(true);
+    };
+    if hub.get::<MemberCluster>(None, name).await?.is_some() {
+        return Ok(false);
+    }
+    hub.delete_unchanged(&stored).await?;
+    Ok(true)
+}
+
+fn left_behind(failure: &Failure, why: &str) -> Failure {
+    format!(
+        "{failure}\nThe account that this command created may still be on the member: {why}. Run this command again, \
+         or remove the account there with: kubectl delete clusterrole {SERVICE_ACCOUNT}"
+    )
+    .into()
+}

@@ -1,0 +1,357 @@
+//! Where the hub reaches a member. That can be another address than the one that this machine uses.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt;
+use kube::core::ApiResource;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use serde_json::Value;
+use tokio::net::TcpStream;
+use url::{Host, Url};
+use windlass_api::{labels, names};
+use windlass_client::Failure;
+use windlass_cluster::kubeconfig::is_insecure;
+use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
+use windlass_member::credentials::Endpoint;
+use windlass_member::install::SERVICE_ACCOUNT;
+
+use super::identity::{Candidate, stored_kubeconfig, stored_secret, uid_of};
+use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint, served};
+use crate::kubernetes::{update, wait};
+use crate::terminal::stdio::print_line;
+
+/// Annotation of the Secret with the credentials: whether flags chose the address.
+const CHOSEN: &str = "windlass.dev/address-chosen";
+/// How long to wait for a connection, and for a server to know a new token.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+#[derive(clap::Args)]
+pub struct AddressFlags {
+    /// URL at which the hub reaches the member's API server. Default: the one that this flag set earlier, or else the
+    /// one in the member's kubeconfig.
+    #[arg(long, value_name = "URL", value_parser = server)]
+    server: Option<String>,
+    /// PEM file with the certificate authority that the hub trusts at that address. Default: the one in the member's
+    /// kubeconfig.
+    #[arg(long, value_name = "FILE")]
+    certificate_authority: Option<PathBuf>,
+}
+
+/// The URL appears in the cluster's status, so it must not contain credentials.
+fn server(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    let whole = match text.contains("://") {
+        true => text.to_owned(),
+        false => format!("https://{text}"),
+    };
+    let is_plain = |url: &Url| {
+        matches!(url.scheme(), "https" | "http")
+            && (url.username(), url.password()) == ("", None)
+            && (url.query(), url.fragment()) == (None, None)
+    };
+    let url = Url::parse(&whole).ok().filter(is_plain);
+    url.map(|url| url.as_str().trim_end_matches('/').to_owned())
+        .ok_or_else(|| {
+            "use a URL such as https://api.example.com:6443, without a user or query".into()
+        })
+}
+
+impl AddressFlags {
+    /// The address for the hub. One that flags chose stays when the credentials are renewed without them.
+    pub async fn resolve(
+        &self,
+        hub: &Writer,
+        name: &str,
+        candidate: &Candidate,
+    ) -> Result<Address, Failure> {
+        let chosen = match (&self.server, self.authority()?) {
+            (None, None) => chosen_earlier(hub, name, &candidate.uid).await?,
+            (None, ca) => {
+                let earlier = chosen_earlier(hub, name, &candidate.uid).await?;
+                Some(changed(
+                    earlier.as_ref().unwrap_or(&candidate.endpoint),
+                    None,
+                    ca,
+                ))
+            }
+            (server, ca) => Some(changed(&candidate.endpoint, server.as_deref(), ca)),
+        };
+        Ok(Address {
+            is_chosen: chosen.is_some(),
+            endpoint: chosen.unwrap_or_else(|| candidate.endpoint.clone()),
+        })
+    }
+
+    /// The certificates in base64.
+    fn authority(&self) -> Result<Option<String>, Failure> {
+        let Some(path) = &self.certificate_authority else {
+            return Ok(None);
+        };
+        let read = std::fs::read(path).map_err(|error| error.to_string());
+        let pem = read.and_then(|bytes| certificates(&bytes));
+        let pem =
+            pem.map_err(|why| format!("--certificate-authority {}: {why}", path.display()))?;
+        Ok(Some(STANDARD.encode(pem)))
+    }
+}
+
+/// The content of a PEM file. It appears in the cluster's status, so it must not contain a key.
+fn certificates(file: &[u8]) -> Result<Vec<u8>, String> {
+    let pem = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
+    if String::from_utf8_lossy(pem).contains("PRIVATE KEY-----") {
+        return Err("the file contains a private key; pass only the certificates".into());
+    }
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
+    match found {
+        Ok(found) if !found.is_empty() => Ok(pem.to_vec()),
+        _ => Err("the file must contain certificates in PEM format".into()),
+    }
+}
+
+/// The kubeconfig's proxy and TLS server name belong to its own address.
+fn changed(own: &Endpoint, server: Option<&str>, ca_data: Option<String>) -> Endpoint {
+    let mut endpoint = own.clone();
+    if let Some(server) = server.filter(|server| *server != own.server.trim_end_matches('/')) {
+        server.clone_into(&mut endpoint.server);
+        (endpoint.proxy_url, endpoint.tls_server_name) = (None, None);
+    }
+    if ca_data.is_some() {
+        (endpoint.ca_data, endpoint.insecure_skip_tls_verify) = (ca_data, false);
+    }
+    endpoint
+}
+
+async fn chosen_earlier(hub: &Writer, name: &str, uid: &str) -> Result<Option<Endpoint>, Failure> {
+    let has = |secret: &Secret, key: &str, value: &str| {
+        secret.annotations().get(key).is_some_and(|v| v == value)
+    };
+    let secret = stored_secret(hub, name).await?;
+    let secret = secret.filter(|s| has(s, CHOSEN, "true") && has(s, labels::CLUSTER_UID, uid));
+    let kubeconfig = secret.as_ref().and_then(stored_kubeconfig);
+    kubeconfig.as_ref().map(endpoint::of).transpose()
+}
+
+/// Where the hub reaches a member.
+pub struct Address {
+    pub endpoint: Endpoint,
+    /// Flags chose it, now or earlier.
+    is_chosen: bool,
+}
+
+impl Address {
+    /// Records where the address came from.
+    pub(super) fn note(&self, secret: &mut Secret) {
+        update::annotate(secret, CHOSEN, &self.is_chosen.to_string());
+    }
+
+    /// Uses the credentials once, as the hub will: read by the same rules, and sent to the same server.
+    pub(super) async fn try_out(
+        &self,
+        kubeconfig: &Value,
+        candidate: &Candidate,
+    ) -> Result<(), Failure> {
+        let server = &self.endpoint.server;
+        let kubeconfig = parse_stored_kubeconfig(kubeconfig.to_string().as_bytes())?;
+        if is_insecure(&kubeconfig) {
+            print_line(match self.is_chosen {
+                true => "warning: the hub won't verify the certificate of the member's API server",
+                false => {
+                    "warning: the member's kubeconfig does not verify the server's certificate, so the hub won't either"
+                }
+            });
+        }
+        let client = windlass_client::connect(kubeconfig).await?;
+        if *server != candidate.endpoint.server && !accepts_connections(&self.endpoint).await {
+            print_line(&format!(
+                "warning: this machine can't reach {server}, so the hub's credentials are untested; check that the \
+                 cluster becomes healthy"
+            ));
+            return Ok(());
+        }
+        let start = clock::monotonic();
+        let passes = |error: &ApiError| {
+            !matches!(error, ApiError::Unauthorized(_)) || clock::monotonic() < start + PATIENCE
+        };
+        let (until, period) = (start + READY_TIMEOUT, Duration::from_millis(100));
+        let works = wait::retry(until, period, passes, || served(&client)).await;
+        works.map_err(|error| explain(server, &error))?;
+        if self.is_chosen && uid_of(&Writer::new(client, FIELD_MANAGER)).await? != candidate.uid {
+            let why = "leads to another cluster than the member's kubeconfig; check --server";
+            return Err(format!("{server} {why}").into());
+        }
+        Ok(())
+    }
+
+    /// A hub whose Deployment can't be read gets no warning.
+    pub(super) async fn warn_if_loopback(&self, hub: &Writer) {
+        let Some(url) = first_hop(&self.endpoint).filter(is_loopback) else {
+            return;
+        };
+        let (kind, namespace) = (ApiResource::erase::<Deployment>(&()), names::HUB_NAMESPACE);
+        let found = hub.get_dyn(&kind, Some(namespace), windlass_hub::FIELD_MANAGER);
+        if matches!(found.await, Ok(Some(_))) {
+            print_line(&format!(
+                "warning: {} is a loopback address, but the hub runs in a Pod, where that is the Pod itself; run this \
+                 command again with --server and an address that the hub can reach",
+                url.host_str().unwrap_or_default()
+            ));
+        }
+    }
+}
+
+/// The kubeconfig's credentials have worked, so the cause is the address or the new token.
+fn explain(server: &str, error: &ApiError) -> Failure {
+    let advice = match error {
+        ApiError::Unauthorized(_) | ApiError::Rejected(_) => format!(
+            "the server rejected the new token of ServiceAccount {}/{SERVICE_ACCOUNT}. A proxy such as Rancher's may \
+             accept only its own tokens; pass the address of the API server itself with --server and \
+             --certificate-authority",
+            names::HUB_NAMESPACE
+        ),
+        _ => "check the address and its certificate authority, or set them with --server and \
+              --certificate-authority"
+            .to_owned(),
+    };
+    let why = error.message();
+    format!("testing the new credentials at {server} failed: {why}; {advice}").into()
+}
+
+/// The proxy, or else the server.
+fn first_hop(endpoint: &Endpoint) -> Option<Url> {
+    let text = endpoint.proxy_url.as_ref().unwrap_or(&endpoint.server);
+    let (_, rest) = text.split_once("://").unwrap_or(("", text));
+    // With another scheme, such as socks5, an IP address would be read as a name.
+    let scheme = if text.starts_with("http://") {
+        "http"
+    } else {
+        "https"
+    };
+    Url::parse(&format!("{scheme}://{rest}")).ok()
+}
+
+fn is_loopback(url: &Url) -> bool {
+    let is_own = |ip: IpAddr| ip.to_canonical().is_loopback() || ip.is_unspecified();
+    match url.host() {
+        Some(Host::Ipv4(ip)) => is_own(ip.into()),
+        Some(Host::Ipv6(ip)) => is_own(ip.into()),
+        Some(Host::Domain(name)) => {
+            name.trim_end_matches('.').rsplit('.').next() == Some("localhost")
+        }
+        None => false,
+    }
+}
+
+/// Tells an address that only the hub can reach from one with a wrong certificate.
+async fn accepts_connections(endpoint: &Endpoint) -> bool {
+    let address = first_hop(endpoint)
+        .and_then(|url| Some(format!("{}:{}", url.host()?, url.port_or_known_default()?)));
+    let connect = TcpStream::connect(address.unwrap_or_default());
+    matches!(tokio::time::timeout(PATIENCE, connect).await, Ok(Ok(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_is_a_url_without_credentials() {
+        for (text, expected) in [
+            ("https://a.example:6443", Some("https://a.example:6443")),
+            ("a.example:6443", Some("https://a.example:6443")),
+            (" https://A.example/ ", Some("https://a.example")),
+            (
+                "https://a/k8s/clusters/c-1/",
+                Some("https://a/k8s/clusters/c-1"),
+            ),
+            ("[fd00::1]:6443", Some("https://[fd00::1]:6443")),
+            ("http://a:8080", Some("http://a:8080")),
+            ("", None),
+            ("https://", None),
+            ("ftp://a", None),
+            ("https://a:99999", None),
+            ("https://user:secret@a", None),
+            ("https://a?token=secret", None),
+        ] {
+            assert_eq!(server(text).ok().as_deref(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn flags_replace_what_belongs_to_the_kubeconfigs_address() {
+        let own = Endpoint {
+            server: "https://own/".into(),
+            ca_data: Some("own".into()),
+            tls_server_name: Some("name".into()),
+            insecure_skip_tls_verify: true,
+            proxy_url: Some("http://proxy".into()),
+        };
+        let moved = Endpoint {
+            server: "https://other".into(),
+            tls_server_name: None,
+            proxy_url: None,
+            ..own.clone()
+        };
+        let verified = |endpoint: &Endpoint| Endpoint {
+            ca_data: Some("flag".into()),
+            insecure_skip_tls_verify: false,
+            ..endpoint.clone()
+        };
+        for (server, ca, expected) in [
+            (Some("https://own"), None, own.clone()),
+            (Some("https://other"), None, moved.clone()),
+            (None, Some("flag"), verified(&own)),
+            (Some("https://other"), Some("flag"), verified(&moved)),
+        ] {
+            assert_eq!(changed(&own, server, ca.map(Into::into)), expected);
+        }
+    }
+
+    #[test]
+    fn a_certificate_authority_has_certificates_and_no_key() {
+        let pem = |label: &str| format!("-----BEGIN {label}-----\nY2E=\n-----END {label}-----\n");
+        let one = pem("CERTIFICATE");
+        for (file, is_accepted) in [
+            (one.clone(), true),
+            (one.repeat(2), true),
+            (format!("\u{feff}{}", one.replace('\n', "\r\n")), true),
+            (format!("{one}{}", pem("RSA PRIVATE KEY")), false),
+            ("Y2E=".to_owned(), false),
+            (String::new(), false),
+        ] {
+            assert_eq!(certificates(file.as_bytes()).is_ok(), is_accepted, "{file}");
+        }
+    }
+
+    #[test]
+    fn the_first_hop_decides_whether_an_address_is_loopback() {
+        for (server, proxy, expected) in [
+            ("https://127.0.0.1:6443", None, true),
+            ("https://127.8.0.1", None, true),
+            ("https://LOCALHOST:6443", None, true),
+            ("https://kind.localhost.", None, true),
+            ("localhost:6443", None, true),
+            ("https://[::1]:6443", None, true),
+            ("https://[::ffff:127.0.0.1]", None, true),
+            ("https://0.0.0.0:6443", None, true),
+            ("https://localhost.example", None, false),
+            ("https://192.0.2.1", None, false),
+            ("https://a.example", Some("socks5://127.0.0.1:1080"), true),
+            ("https://127.0.0.1", Some("http://proxy.example"), false),
+        ] {
+            let endpoint = Endpoint {
+                server: server.into(),
+                proxy_url: proxy.map(Into::into),
+                ..Endpoint::default()
+            };
+            let found = is_loopback(&first_hop(&endpoint).unwrap());
+            assert_eq!(found, expected, "{server} {proxy:?}");
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! `join` and the claim of a cluster: one that another hub manages is not taken from it by the way.
+
+use kube::ResourceExt;
+use windlass_api::member::MemberCluster;
+use windlass_api::work::AppliedWork;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_hub::members::claims::hub_uid;
+use windlass_member::claim::{self, COPY, Claim};
+
+use super::endpoint;
+use crate::kubernetes::update;
+use crate::terminal::stdio::print_line;
+
+/// The hub that a cluster joins.
+pub struct Joining {
+    uid: String,
+    /// What tells it from copies of it, if that was ever needed.
+    copy: Option<String>,
+    server: String,
+    cluster: String,
+    take_over: bool,
+    /// What it prints.
+    pub verbosity: Verbosity,
+}
+
+/// What `join` prints besides warnings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verbosity {
+    /// Nothing.
+    Quiet,
+    /// Each step.
+    Steps,
+    /// The hub's rights on the member, too.
+    Rights,
+}
+
+/// What `join` may do about a claim.
+#[derive(Debug, PartialEq, Eq)]
+enum Choice {
+    /// The cluster is this hub's, or nobody's.
+    Ours,
+    /// Its hub gives it up at this moment.
+    Wait,
+    /// It is taken over; `copy`: from a hub with the same UID.
+    Take { copy: bool },
+    /// It stays whose it is, for this reason.
+    Refuse(String),
+}
+
+impl Joining {
+    pub async fn of(
+        hub: &Writer,
+        kubeconfig: &Files,
+        cluster: &str,
+        take_over: bool,
+    ) -> Result<Self, Failure> {
+        let uid = hub_uid(hub).await;
+        let known = hub.get::<MemberCluster>(None, cluster).await;
+        let known = known.map_err(|error| api_failure("reading the MemberCluster", &error))?;
+        Ok(Self {
+            uid: uid
+                .map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?,
+            copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
+            server: endpoint::of(&kubeconfig.read()?)?.server,
+            cluster: cluster.to_owned(),
+            take_over,
+            verbosity: Verbosity::Steps,
+        })
+    }
+
+    /// Prints a progress line.
+    pub fn print_line(&self, line: &str) {
+        if self.verbosity != Verbosity::Quiet {
+            print_line(line);
+        }
+    }
+
+    fn name(&self) -> String {
+        claim::hub_name(&self.uid, self.copy.as_deref())
+    }
+
+    fn choose(&self, claim: Option<&Claim>) -> Choice {
+        let Some(claim) = claim else {
+            return Choice::Ours;
+        };
+        let is_copy = claim.hub.split('/').next() == Some(&self.uid);
+        let is_contested = claim.contested_by.is_some();
+        if claim.leaves {
+            // Its hub may never finish. If that is this one, there is no copy to tell it from.
+            return if self.take_over {
+                let copy = is_copy && claim.hub != self.name();
+                Choice::Take { copy }
+            } else {
+                Choice::Wait
+            };
+        }
+        if claim.hub == self.name() && !is_contested {
+            return Choice::Ours;
+        }
+        if self.take_over {
+            return Choice::Take { copy: is_copy };
+        }
+        let name = &self.cluster;
+        Choice::Refuse(if is_contested && is_copy {
+            format!(
+                "two copies of this hub manage {name}; stop the copy that you don't need, then run this command \
+                 again with --take-over for the other one"
+            )
+        } else {
+            format!(
+                "{name} is managed by another hub, {}, where its name is {}; nothing was changed there. To let this \
+                 hub manage {name} instead, run this command again with --take-over: the other hub then stops writing \
+                 there and reports that",
+                claim.whose(),
+                claim.cluster
+            )
+        })
+    }
+
+    /// Fails when the cluster is another hub's, and is not to be taken over.
+    pub async fn check(&self, member: &Writer) -> Result<(), ApiError> {
+        match self.choose(read(member).await?.as_ref().and_then(Claim::of).as_ref()) {
+            Choice::Ours | Choice::Take { .. } => Ok(()),
+            Choice::Refuse(why) => Err(ApiError::Rejected(why)),
+            Choice::Wait => Err(ApiError::transient(
+                "another hub is still releasing the cluster; if that hub no longer exists, run this command again \
+                 with --take-over",
+            )),
+        }
+    }
+
+    /// Whether the claim names another hub.
+    pub async fn is_claimed_by_another(&self, member: &Writer) -> Result<bool, ApiError> {
+        let claim = read(member).await?.as_ref().and_then(Claim::of);
+        Ok(claim.is_some_and(|claim| claim.hub != self.name()))
+    }
+
+    /// Claims the cluster. `role`: UID of the hub's ClusterRole there, with which the claim goes. A conflict means
+    /// that everything has to be looked at anew.
+    pub async fn put(&mut self, hub: &Writer, member: &Writer, role: &str) -> Result<(), ApiError> {
+        let read = read(member).await?;
+        let known = read.as_ref().and_then(Claim::of);
+        let choice = self.choose(known.as_ref());
+        match &choice {
+            Choice::Ours | Choice::Take { copy: false } => {}
+            Choice::Take { copy: true } => self.assign_unique_name(hub).await?,
+            Choice::Wait | Choice::Refuse(_) => {
+                return Err(ApiError::Conflict("another hub has claimed it".to_owned()));
+            }
+        }
+        let session = match (&choice, &known) {
+            (Choice::Ours, Some(known)) => known.session.clone(),
+            _ => String::new(),
+        };
+        let claim = Claim {
+            hub: self.name(),
+            server: Some(self.server.clone()),
+            cluster: self.cluster.clone(),
+            session,
+            ..Default::default()
+        };
+        let owner = claim::account(role);
+        claim.put(member, read.as_ref(), Some(owner)).await?;
+        if let (Choice::Take { .. }, Some(known)) = (choice, known) {
+            let name = &self.cluster;
+            print_line(&format!("{name}: taken over from {}", known.whose()));
+        }
+        Ok(())
+    }
+
+    /// Gives this hub a name that its copies don't have. The hub uses the name before the cluster does.
+    async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
+        let copy = format!("{:016x}", clock::random());
+        let mark = |cluster: &mut MemberCluster| update::annotate(cluster, COPY, &copy);
+        if update::change(hub, None, &self.cluster, mark)
+            .await?
+            .is_none()
+        {
+            return Err(ApiError::Rejected(format!(
+                "a copy of this hub manages the cluster, but this hub has no MemberCluster {}",
+                self.cluster
+            )));
+        }
+        self.copy = Some(copy);
+        Ok(())
+    }
+}
+
+/// The claim as it is; none also where the kind is not known yet.
+async fn read(member: &Writer) -> Result<Option<AppliedWork>, ApiError> {
+    member.get(None, claim::NAME).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whose_cluster_may_join() {
+        let joining = |take_over| Joining {
+            uid: "hub".into(),
+            copy: None,
+            server: "https://hub".into(),
+            cluster: "east".into(),
+            take_over,
+            verbosity: Verbosity::Steps,
+        };
+        let claim = |hub: &str| Claim {
+            hub: hub.into(),
+            cluster: "west".into(),
+            session: "p".into(),
+            ..Default::default()
+        };
+        let contested = Claim {
+            contested_by: Some("q".into()),
+            ..claim("hub")
+        };
+        let leaves = |hub: &str| Claim {
+            leaves: true,
+            ..claim(hub)
+        };
+        let refused =
+            |choice: &Choice| matches!(choice, Choice::Refuse(why) if why.contains("--take-over"));
+        for (about, claim, expected) in [
+            ("nobody's", None, Choice::Ours),
+            ("ours", Some(claim("hub")), Choice::Ours),
+            (
+                "another hub's",
+                Some(claim("other")),
+                Choice::Take { copy: false },
+            ),
+            (
+                "a copy's",
+                Some(claim("hub/x")),
+                Choice::Take { copy: true },
+            ),
+            ("contested", Some(contested), Choice::Take { copy: true }),
+        ] {
+            let asked = joining(false).choose(claim.as_ref());
+            let is_taken = matches!(expected, Choice::Take { .. });
+            assert_eq!(refused(&asked), is_taken, "{about}: {asked:?}");
+            assert_eq!(joining(true).choose(claim.as_ref()), expected, "{about}");
+        }
+        // Its hub gives it up, and may be gone before it has finished.
+        for (hub, copy) in [("other", false), ("hub", false), ("hub/x", true)] {
+            let claim = leaves(hub);
+            assert_eq!(joining(false).choose(Some(&claim)), Choice::Wait);
+            assert_eq!(joining(true).choose(Some(&claim)), Choice::Take { copy });
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Which cluster a kubeconfig leads to, and whether it may have a name in the fleet. Nothing here writes.
+
+use k8s_openapi::api::core::v1::{Namespace, Secret};
+use kube::ResourceExt;
+use kube::api::{Api, ListParams};
+use kube::config::Kubeconfig;
+use kube::core::PartialObjectMeta;
+use windlass_api::member::MemberCluster;
+use windlass_api::work::AppliedWork;
+use windlass_api::{labels, names};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
+use windlass_hub::members::claims::hub_uid;
+use windlass_hub::members::status::Endpoint as Stored;
+use windlass_member::claim::{self, Claim};
+use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
+
+use super::{FIELD_MANAGER, endpoint};
+
+/// A cluster that may have the name that it was checked for.
+pub struct Candidate {
+    pub member: Writer,
+    pub endpoint: Endpoint,
+    /// The UID of its namespace `kube-system`, which nobody can replace.
+    pub uid: String,
+    /// The other cluster that has the name so far, in words.
+    pub replaces: Option<String>,
+}
+
+impl Candidate {
+    /// Connects to a cluster and checks its identity. `known`: the MemberCluster of that name, if it exists.
+    pub async fn check(
+        hub: &Writer,
+        (name, known): (&str, Option<&MemberCluster>),
+        kubeconfig: &Files,
+        replace: bool,
+    ) -> Result<Self, Failure> {
+        let kubeconfig = kubeconfig.read()?;
+        let endpoint = endpoint::of(&kubeconfig)?;
+        let member = Writer::new(windlass_client::connect(kubeconfig).await?, FIELD_MANAGER);
+        let mut candidate = Self {
+            uid: uid_of(&member).await?,
+            member,
+            endpoint,
+            replaces: None,
+        };
+        candidate.refuse_the_hub(hub, name).await?;
+        refuse_second_name(hub, name, &candidate.uid).await?;
+        if let Some(known) = known {
+            candidate.replaces = candidate.other_than(hub, known).await?;
+        }
+        match &candidate.replaces {
+            Some(other) if !replace => Err(format!(
+                "{name} is the name of another cluster: {other}. The member's kubeconfig leads to {}; nothing was \
+                 changed. Check --member-kubeconfig and --member-context. To place everything that {name} has on \
+                 this cluster instead, run this command again with --replace: the apps on the other cluster keep \
+                 running, and get no more changes",
+                described(Some(&candidate.endpoint.server), Some(&candidate.uid))
+            )
+            .into()),
+            _ => Ok(candidate),
+        }
+    }
+
+    async fn refuse_the_hub(&self, hub: &Writer, name: &str) -> Result<(), Failure> {
+        let own = hub_uid(hub).await;
+        let own =
+            own.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
+        if own != self.uid {
+            return Ok(());
+        }
+        Err(format!(
+            "{name} can't be a member: {} is the hub's own cluster, where the hub would overwrite the objects that \
+             it places; nothing was changed. Choose another cluster with --member-kubeconfig or --member-context",
+            described(Some(&self.endpoint.server), Some(&self.uid))
+        )
+        .into())
+    }
+
+    /// The cluster that a MemberCluster stands for, if it is not this one.
+    async fn other_than(
+        &self,
+        hub: &Writer,
+        known: &MemberCluster,
+    ) -> Result<Option<String>, Failure> {
+        let recorded = known.annotations().get(labels::CLUSTER_UID);
+        if recorded == Some(&self.uid) {
+            return Ok(None);
+        }
+        let name = known.name_any();
+        let server = stored_server(hub, &name).await?;
+        // A MemberCluster that was created by hand has no UID. But the hub claims each cluster that it reaches.
+        let is_same = recorded.is_none()
+            && (server.as_ref().is_none_or(|s| *s == self.endpoint.server)
+                || self.is_claimed_as(&name).await?);
+        Ok((!is_same).then(|| described(server.as_ref(), recorded)))
+    }
+
+    async fn is_claimed_as(&self, name: &str) -> Result<bool, Failure> {
+        let work = self.member.get::<AppliedWork>(None, claim::NAME).await;
+        let work =
+            work.map_err(|error| api_failure("checking which hub manages the cluster", &error))?;
+        let claim = work.as_ref().and_then(Claim::of);
+        Ok(claim.is_some_and(|claim| claim.cluster == name))
+    }
+}
+
+/// A cluster in a form for messages.
+fn described(server: Option<&String>, uid: Option<&String>) -> String {
+    let server = server.map_or("the one", String::as_str);
+    match uid {
+        Some(uid) => format!("{server} with UID {uid} of its namespace kube-system"),
+        None => server.to_owned(),
+    }
+}
+
+/// The API server that the hub's credentials for a cluster name, if it has usable ones.
+async fn stored_server(hub: &Writer, name: &str) -> Result<Option<String>, Failure> {
+    let secret = stored_secret(hub, name).await?;
+    let kubeconfig = secret.as_ref().and_then(stored_kubeconfig);
+    let stored = kubeconfig.as_ref().and_then(Stored::of);
+    Ok(stored.map(|stored| stored.server))
+}
+
+pub async fn stored_secret(hub: &Writer, name: &str) -> Result<Option<Secret>, Failure> {
+    hub.get(Some(names::HUB_NAMESPACE), &names::credentials_secret(name))
+        .await
+        .map_err(|error| api_failure("reading the credentials on the hub", &error))
+}
+
+pub fn stored_kubeconfig(secret: &Secret) -> Option<Kubeconfig> {
+    parse_stored_kubeconfig(&secret.data.as_ref()?.get(KUBECONFIG_KEY)?.0).ok()
+}
+
+pub async fn uid_of(member: &Writer) -> Result<String, Failure> {
+    let namespace: Option<Namespace> = member
+        .get(None, "kube-system")
+        .await
+        .map_err(|error| api_failure("reading the member's namespace kube-system", &error))?;
+    namespace
+        .and_then(|namespace| namespace.metadata.uid)
+        .ok_or_else(|| "the member has no namespace kube-system".into())
+}
+
+/// Two names of one cluster would undo each other's work there.
+async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), Failure> {
+    let clusters: Api<MemberCluster> = Api::all(hub.client().clone());
+    let list = clusters.list_metadata(&ListParams::default()).await;
+    let list = list
+        .map_err(ApiError::from_kube)
+        .map_err(|error| api_failure("reading the MemberClusters", &error))?;
+    let known = |cluster: &&PartialObjectMeta<MemberCluster>| {
+        let annotation = cluster.annotations().get(labels::CLUSTER_UID);
+        annotation.is_some_and(|known| known == uid) && cluster.name_any() != name
+    };
+    match list.items.iter().find(known) {
+        Some(other) => Err(format!(
+            "this cluster is already in the fleet as {}; remove that first: windlass leave {0}{1}",
+            other.name_any(),
+            suggest::flags()
+        )
+        .into()),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,138 @@
+//! What `join` writes on the hub. The hub delivers as soon as it has credentials and a MemberCluster for the same
+//! cluster, so the labels and taints are there by then.
+
+use k8s_openapi::api::core::v1::{Namespace, Secret};
+use kube::ResourceExt;
+use windlass_api::member::{Identity, MemberCluster, MemberClusterSpec};
+use windlass_api::{labels, names};
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::{ApiError, Writer};
+use windlass_hub::members::former::Former;
+use windlass_member::install;
+
+use super::Args;
+use super::identity::Candidate;
+use super::marks::as_flags;
+use crate::kubernetes::update;
+use crate::terminal::stdio::print_line;
+
+/// The labels and taints that a cluster gets back. A different cluster under the same name gets them only with
+/// `--replace`, because labels determine which Secrets a cluster receives.
+pub async fn former(
+    hub: &Writer,
+    args: &Args,
+    known: Option<&MemberCluster>,
+    uid: &str,
+) -> Result<Option<Former>, Failure> {
+    let name = &args.name;
+    if known.is_some_and(|known| known.annotations().contains_key(labels::CLUSTER_UID)) {
+        return Ok(None);
+    }
+    let former = Former::read(hub, name)
+        .await
+        .map_err(|error| api_failure("reading the cluster's earlier labels and taints", &error))?;
+    match former {
+        Some(other) if !args.replace && other.cluster_uid.as_ref().is_some_and(|u| u != uid) => {
+            print_line(&format!(
+                "warning: another cluster had the name {name} before, and this one does not get its labels and \
+                 taints; to set them, run this command again with: {}",
+                as_flags(&other.labels, &other.taints)
+            ));
+            Ok(None)
+        }
+        former => Ok(former),
+    }
+}
+
+/// Stores the credentials, and creates or updates the MemberCluster.
+pub async fn register(
+    hub: &Writer,
+    args: &Args,
+    (candidate, secret): (&Candidate, &Secret),
+    former: Option<&Former>,
+) -> Result<(), Failure> {
+    let edit = |cluster: &mut MemberCluster| {
+        let before = cluster.clone();
+        update::annotate(cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
+        update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid);
+        if let Some(former) = former {
+            former.restore(cluster);
+        }
+        args.marks.apply(cluster);
+        *cluster != before
+    };
+    let update = async || {
+        let updated = update::change(hub, None, &args.name, edit).await;
+        updated.map_err(|error| api_failure("updating the MemberCluster", &error))
+    };
+    if candidate.replaces.is_some() {
+        // The credentials come first, so that the old cluster gets nothing for the new labels.
+        store(hub, secret).await?;
+    }
+    let exists = update().await?.is_some();
+    if candidate.replaces.is_none() {
+        store(hub, secret).await?;
+    }
+    if !exists {
+        let mut new = cluster(args);
+        edit(&mut new);
+        match hub.create(&new).await {
+            Ok(_) => {}
+            Err(ApiError::AlreadyExists(_)) => drop(update().await?),
+            Err(error) => return Err(api_failure("creating the MemberCluster", &error)),
+        }
+    }
+    if former.is_some() {
+        let forgotten = Former::forget(hub, &args.name).await;
+        forgotten.map_err(|error| api_failure("deleting the record of the labels", &error))?;
+    }
+    Ok(())
+}
+
+pub async fn store(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
+    let mut namespace = Namespace::default();
+    namespace.metadata.name = Some(names::HUB_NAMESPACE.to_owned());
+    match hub.create(&namespace).await {
+        Ok(_) | Err(ApiError::AlreadyExists(_)) => {}
+        Err(error) => return Err(api_failure("creating the namespace on the hub", &error)),
+    }
+    let result = match hub.create(secret).await {
+        Err(ApiError::AlreadyExists(_)) => renew(hub, secret).await,
+        other => other.map(drop),
+    };
+    result.map_err(|error| api_failure("storing the credentials on the hub", &error))
+}
+
+/// New credentials in a Secret that is there; what others have added to it stays.
+async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
+    let edit = |live: &mut Secret| {
+        live.data.clone_from(&secret.data);
+        live.labels_mut().extend(secret.labels().clone());
+        live.annotations_mut().extend(secret.annotations().clone());
+        true
+    };
+    update::change(hub, Some(names::HUB_NAMESPACE), &secret.name_any(), edit)
+        .await
+        .map(drop)
+}
+
+fn cluster(args: &Args) -> MemberCluster {
+    let identity = Identity {
+        kind: "ServiceAccount".to_owned(),
+        name: install::SERVICE_ACCOUNT.to_owned(),
+        namespace: Some(names::HUB_NAMESPACE.to_owned()),
+        api_group: None,
+    };
+    let spec = MemberClusterSpec {
+        identity,
+        heartbeat_period_seconds: args.heartbeat_period_seconds,
+        ..Default::default()
+    };
+    let mut cluster = MemberCluster::new(&args.name, spec);
+    // The hub would add these two; with them there, it has nothing to write.
+    cluster
+        .labels_mut()
+        .insert(labels::MEMBER_NAME.to_owned(), args.name.clone());
+    windlass_api::finalizers::add(&mut cluster, labels::MEMBER_FINALIZER);
+    cluster
+}

@@ -1,0 +1,197 @@
+//! A fleet of simulated API servers in this process, for `demo` and `simulate-fleet`.
+
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Parser;
+use futures::{StreamExt, TryStreamExt};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde_json::Value;
+use windlass_client::Failure;
+use windlass_sim::{Certificate, Node, Server, Workloads};
+
+use super::join;
+use crate::kubernetes::crds;
+
+/// Clusters that join at once.
+const AT_ONCE: usize = 16;
+
+#[derive(Parser)]
+struct Join {
+    #[command(flatten)]
+    args: join::Args,
+}
+
+/// The folder of the kubeconfigs. One that nobody asked for goes with this.
+pub struct Folder {
+    pub path: PathBuf,
+    is_temporary: bool,
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if self.is_temporary {
+            drop(std::fs::remove_dir_all(&self.path));
+        }
+    }
+}
+
+pub fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
+    let is_temporary = given.is_none();
+    let path = given.unwrap_or_else(|| {
+        std::env::temp_dir().join(format!("windlass-demo-{}", std::process::id()))
+    });
+    // Kubeconfigs with tokens come into it. A temporary one of that name may be somebody else's.
+    let mut builder = DirBuilder::new();
+    let builder = builder.mode(0o700).recursive(!is_temporary);
+    let made = builder.create(&path);
+    made.map_err(|error| format!("{}: {error}", path.display()))?;
+    Ok(Folder { path, is_temporary })
+}
+
+/// Both ends of every connection are in this process: as many as the system lets it have.
+pub fn allow_many_connections() {
+    let limit = getrlimit(Resource::Nofile);
+    let raised = Rlimit {
+        current: limit.maximum,
+        ..limit
+    };
+    // If the system refuses, a few clusters do without.
+    let _ = setrlimit(Resource::Nofile, raised);
+}
+
+/// Joins the members, with the labels for their positions.
+pub async fn join_all(scene: &Scene, labels: impl Fn(usize) -> [String; 2]) -> Result<(), Failure> {
+    let hub = scene.kubeconfig("hub");
+    let join = |(position, name): (usize, &String)| {
+        let [first, second] = labels(position);
+        let (hub, member) = (hub.clone(), scene.kubeconfig(name));
+        let name = name.clone();
+        async move {
+            let (hub, member) = (hub.to_string_lossy(), member.to_string_lossy());
+            let flags = [
+                "join",
+                &name,
+                "--quiet",
+                "--label",
+                &first,
+                "--label",
+                &second,
+                "--hub-kubeconfig",
+                &hub,
+                "--member-kubeconfig",
+                &member,
+            ];
+            join::join(Join::try_parse_from(flags)?.args).await
+        }
+    };
+    let all = futures::stream::iter(scene.members().enumerate().map(join).collect::<Vec<_>>());
+    all.buffer_unordered(AT_ONCE).try_collect().await
+}
+
+/// How long pods take until they are ready.
+const READY_AFTER: Duration = Duration::from_secs(1);
+
+/// The servers. They end when this is dropped.
+pub struct Scene {
+    folder: PathBuf,
+    members: Vec<(String, Server)>,
+    // Held so that it lives.
+    _hub: Server,
+}
+
+impl Scene {
+    /// Starts a hub's API server and those of its members, and writes their kubeconfigs.
+    pub async fn start(
+        folder: &Path,
+        clusters: u16,
+        certificate: Certificate,
+    ) -> Result<Self, Failure> {
+        let hub = Server::new();
+        // What is placed is kept there, and runs nowhere.
+        hub.set_workloads(Workloads {
+            ready_after: None,
+            ..Workloads::default()
+        });
+        for (_, text) in crds::files()? {
+            let definition: Value = yaml_serde::from_str(&text)?;
+            hub.put(
+                "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+                &definition,
+            );
+        }
+        let mut scene = Self {
+            folder: folder.to_owned(),
+            members: Vec::new(),
+            _hub: hub.clone(),
+        };
+        scene.serve("hub", &hub, &certificate).await?;
+        for number in 1..=clusters {
+            let (name, member) = (format!("member-{number}"), Server::new());
+            member.set_workloads(workloads(&[]));
+            member.add_node(&Node {
+                name: "node-1",
+                labels: &[],
+                cpu: "8",
+                memory: "32Gi",
+            });
+            scene.serve(&name, &member, &certificate).await?;
+            scene.members.push((name, member));
+        }
+        Ok(scene)
+    }
+
+    async fn serve(
+        &self,
+        name: &str,
+        server: &Server,
+        certificate: &Certificate,
+    ) -> Result<(), Failure> {
+        let kubeconfig = server.listen(name, certificate).await?;
+        Ok(std::fs::write(
+            self.kubeconfig(name),
+            kubeconfig.to_string(),
+        )?)
+    }
+
+    /// Where the kubeconfig of a server is.
+    pub fn kubeconfig(&self, name: &str) -> PathBuf {
+        self.folder.join(format!("{name}.kubeconfig"))
+    }
+
+    /// Names of the members.
+    pub fn members(&self) -> impl Iterator<Item = &String> {
+        self.members.iter().map(|(name, _)| name)
+    }
+
+    /// The API servers of the members.
+    pub fn servers(&self) -> impl Iterator<Item = &Server> {
+        self.members.iter().map(|(_, server)| server)
+    }
+
+    /// Makes a fifth of the members fail to pull an image: as many as may be unavailable. Returns their number.
+    pub fn break_image(&self, image: &str) -> usize {
+        let broken = self
+            .members
+            .iter()
+            .skip(1)
+            .take(self.members.len().div_ceil(5));
+        let number = broken.len();
+        for (_, member) in broken {
+            member.set_workloads(workloads(&[image]));
+        }
+        number
+    }
+}
+
+fn workloads(missing_images: &[&str]) -> Workloads {
+    Workloads {
+        ready_after: Some(READY_AFTER),
+        missing_images: missing_images
+            .iter()
+            .map(|image| (*image).to_owned())
+            .collect(),
+    }
+}

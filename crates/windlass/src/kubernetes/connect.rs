@@ -1,0 +1,103 @@
+//! Connects to a hub, and explains why an API server is not one.
+
+use kube::api::{Api, ListParams};
+use kube::{Client, Resource};
+use prometheus::Registry;
+use serde::de::DeserializeOwned;
+use windlass_client::{Failure, api_failure, connect, suggest};
+use windlass_cluster::client::retrying;
+use windlass_cluster::kubeconfig::{Files, server};
+use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer};
+
+/// A writer on the hub, once that is known to be one.
+pub async fn hub(
+    kubeconfig: impl Into<Files>,
+    field_manager: &'static str,
+) -> Result<Writer, Failure> {
+    let files = kubeconfig.into();
+    let client = connect(files.read()?).await?;
+    require_hub(&client, &files).await?;
+    Ok(Writer::new(client, field_manager))
+}
+
+/// Fails, in words for a person, when a client does not lead to a hub.
+pub async fn require_hub(client: &Client, kubeconfig: &Files) -> Result<(), Failure> {
+    let listed = lists_hub_kinds(client).await;
+    listed.map_err(|(kind, error)| no_hub(kubeconfig, kind, &error))
+}
+
+/// As [`require_hub`], for a command about placements. A command in a namespace needs no rights outside it.
+pub async fn require_hub_for(
+    client: &Client,
+    kubeconfig: &Files,
+    is_namespaced: bool,
+) -> Result<(), Failure> {
+    match lists_hub_kinds(client).await {
+        Ok(()) => Ok(()),
+        Err((_, ApiError::Rejected(_))) if is_namespaced => Ok(()),
+        Err((_, error @ ApiError::Rejected(_))) => Err(format!(
+            "{}; if your rights are for one namespace, add -n NAMESPACE",
+            unreached(kubeconfig, &error)
+        )
+        .into()),
+        Err((kind, error)) => Err(no_hub(kubeconfig, kind, &error)),
+    }
+}
+
+/// Lists the kinds that every hub has. The error names the first one that fails.
+pub async fn lists_hub_kinds(client: &Client) -> Result<(), (&'static str, ApiError)> {
+    let clusters = lists::<windlass_api::member::MemberCluster>(client).await;
+    clusters.map_err(|error| ("MemberCluster", error))?;
+    let placements = lists::<windlass_api::placement::ClusterResourcePlacement>(client).await;
+    placements.map_err(|error| ("ClusterResourcePlacement", error))
+}
+
+/// Explains an error of [`lists_hub_kinds`].
+pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
+    match error {
+        ApiError::NotFound(_) => format!(
+            "the API server of {kubeconfig} has no kind {kind}; to make it a hub, run: {}",
+            suggest::install_crds()
+        )
+        .into(),
+        error => unreached(kubeconfig, error),
+    }
+}
+
+async fn lists<K>(client: &Client) -> Result<(), ApiError>
+where
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
+{
+    let api: Api<K> = Api::all(client.clone());
+    api.list_metadata(&ListParams::default().limit(1))
+        .await
+        .map(drop)
+        .map_err(ApiError::from_kube)
+}
+
+/// What keeps a hub from answering. Which server that is may be news to the user.
+fn unreached(kubeconfig: &Files, error: &ApiError) -> Failure {
+    let server = kubeconfig
+        .read()
+        .ok()
+        .and_then(|read| server(&read))
+        .unwrap_or_else(|| "its server".to_owned());
+    api_failure(
+        &format!("connecting to the hub at {server} ({kubeconfig})"),
+        error,
+    )
+}
+
+/// A client that only reads, on what is known to be a hub.
+pub async fn reader(
+    kubeconfig: &Files,
+    registry: &Registry,
+    is_namespaced: bool,
+) -> Result<Client, Failure> {
+    let options = ConnectOptions::new("hub").reading();
+    let requests = RequestCounter::new(registry)?;
+    let client =
+        retrying(windlass_cluster::connect(kubeconfig.read()?, &options, &requests).await?);
+    require_hub_for(&client, kubeconfig, is_namespaced).await?;
+    Ok(client)
+}

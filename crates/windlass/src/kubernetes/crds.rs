@@ -1,0 +1,17 @@
+//! The CustomResourceDefinitions as files.
+
+use windlass_client::Failure;
+
+/// Every CRD as its file name and its YAML.
+pub fn files() -> Result<Vec<(String, String)>, Failure> {
+    let mut files = Vec::new();
+    for crd in windlass_api::crd::all_crds()? {
+        let name = crd["metadata"]["name"].as_str().unwrap_or_default();
+        let (plural, group) = name.split_once('.').unwrap_or((name, ""));
+        files.push((
+            format!("{group}_{plural}.yaml"),
+            yaml_serde::to_string(&crd)?,
+        ));
+    }
+    Ok(files)
+}

@@ -1,0 +1,63 @@
+//! Updates objects, and retries on conflicts.
+
+use std::time::Duration;
+
+use kube::{Resource, ResourceExt};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use windlass_cluster::{ApiError, Writer, clock};
+
+/// How often a change is tried again that met somebody else's.
+const TRIES: usize = 5;
+
+/// Changes an object as it is now, also while others do. `edit` tells whether there is anything to write.
+/// None when the object does not exist.
+pub async fn change<K>(
+    writer: &Writer,
+    namespace: Option<&str>,
+    name: &str,
+    edit: impl Fn(&mut K) -> bool,
+) -> Result<Option<K>, ApiError>
+where
+    K: Resource<DynamicType = ()> + Serialize + DeserializeOwned,
+{
+    let mut conflict = ApiError::transient("it keeps changing");
+    for _ in 0..TRIES {
+        let Some(mut live) = writer.get::<K>(namespace, name).await? else {
+            return Ok(None);
+        };
+        if !edit(&mut live) {
+            return Ok(Some(live));
+        }
+        match writer.replace(&live).await {
+            Err(error @ ApiError::Conflict(_)) => conflict = error,
+            other => return other.map(Some),
+        }
+        clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+    }
+    Err(conflict)
+}
+
+/// Sets an annotation; tells whether that changes anything.
+pub fn annotate<K: ResourceExt>(object: &mut K, key: &str, value: &str) -> bool {
+    object
+        .annotations_mut()
+        .insert(key.to_owned(), value.to_owned())
+        .as_deref()
+        != Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::member::MemberCluster;
+
+    use super::*;
+
+    #[test]
+    fn an_annotation_that_is_there_is_no_change() {
+        let mut cluster = MemberCluster::default();
+        assert!(annotate(&mut cluster, "a", "b"));
+        assert!(!annotate(&mut cluster, "a", "b"));
+        assert!(annotate(&mut cluster, "a", "c"));
+    }
+}

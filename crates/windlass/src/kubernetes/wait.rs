@@ -1,0 +1,129 @@
+//! Waits for a result, with a watch or by polling.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::runtime::watcher;
+use kube::{Api, Resource};
+use serde::de::DeserializeOwned;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
+
+/// How often to check whether the first answer is in.
+const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(25);
+
+/// Watches the one object of that name.
+pub fn watch_one<K>(
+    cache: &'static str,
+    api: Api<K>,
+    name: &str,
+    on_change: impl Fn(&Change<K>) + Send + Sync + 'static,
+) -> Cache<K>
+where
+    K: Resource<DynamicType: KindOf<K>> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+{
+    let options = CacheOptions {
+        on_change: Arc::new(on_change),
+        ..CacheOptions::default()
+    };
+    let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
+    Cache::start(cache, api, only, options)
+}
+
+/// Waits for the first answer to a watch. A rejection ends the wait at once, an outage ends it at `until`.
+/// `silence` is the error if the server has said nothing by then. Without it, the wait lasts until the watch fails.
+pub async fn first_answer<K>(
+    cache: &Cache<K>,
+    doing: &str,
+    until: Instant,
+    silence: Option<&str>,
+) -> Result<(), Failure>
+where
+    K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+{
+    while !cache.is_synced() {
+        let is_late = clock::monotonic() >= until;
+        match (cache.failure(), silence) {
+            (Some(error), _) if is_late || !error.is_outage() => {
+                return Err(api_failure(doing, &error));
+            }
+            (None, Some(silence)) if is_late => {
+                return Err(format!("{doing} failed: {silence}").into());
+            }
+            _ => clock::sleep(SYNC_POLL_INTERVAL).await,
+        }
+    }
+    Ok(())
+}
+
+/// Calls `check` once per period until it returns a value. None if the time is up first.
+pub async fn poll<T>(
+    until: Instant,
+    period: Duration,
+    mut check: impl AsyncFnMut() -> Result<Option<T>, Failure>,
+) -> Result<Option<T>, Failure> {
+    loop {
+        let found = check().await?;
+        if found.is_some() || clock::monotonic() >= until {
+            return Ok(found);
+        }
+        clock::sleep(period).await;
+    }
+}
+
+/// Tries once per period until it works. Fails when an error will not pass, or when the time is up.
+pub async fn retry<T, E>(
+    until: Instant,
+    period: Duration,
+    passes: impl Fn(&E) -> bool,
+    mut attempt: impl AsyncFnMut() -> Result<T, E>,
+) -> Result<T, E> {
+    loop {
+        match attempt().await {
+            Err(error) if passes(&error) && clock::monotonic() < until => {
+                clock::sleep(period).await;
+            }
+            result => return result,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_poll_ends_when_something_is_found_or_time_is_up() {
+        let until = clock::monotonic() + Duration::from_secs(10);
+        let mut checks = 0;
+        let found = poll(until, Duration::from_secs(4), async || {
+            checks += 1;
+            Ok((checks == 3).then_some(checks))
+        });
+        assert_eq!(found.await.unwrap(), Some(3));
+        let nothing = poll(until, Duration::from_secs(4), async || Ok(None::<()>));
+        assert_eq!(nothing.await.unwrap(), None);
+        assert!(clock::monotonic() >= until);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_retry_ends_with_an_error_that_does_not_pass_or_the_last_one() {
+        for (last, expected) in [(3, 3), (100, 4)] {
+            let until = clock::monotonic() + Duration::from_secs(10);
+            let mut tries = 0;
+            let period = Duration::from_secs(4);
+            let result = retry(
+                until,
+                period,
+                |error| *error != last,
+                async || {
+                    tries += 1;
+                    Err::<(), _>(tries)
+                },
+            );
+            assert_eq!(result.await, Err(expected));
+        }
+    }
+}

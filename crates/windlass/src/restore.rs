@@ -1,0 +1,59 @@
+//! What runs on a cluster, brought back to the hub that has lost it. The cluster is only read.
+//!
+//! 1. [`read`] reads the manifests off the cluster's objects.
+//! 2. [`check`] finds out whether a placement would select just these once they are on the hub.
+//! 3. [`write`] creates and replaces them there.
+
+mod check;
+pub mod kept;
+mod read;
+pub mod settle;
+pub mod snapshots;
+mod write;
+
+use serde_json::Value;
+use windlass_plan::selection::authored;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+pub use self::check::check;
+
+pub use self::read::{objects, read};
+
+pub use self::write::write;
+
+/// An object as the hub had it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Object {
+    /// Which.
+    pub id: ManifestId,
+    /// What is stored of it in a snapshot.
+    pub manifest: Value,
+}
+
+impl Object {
+    fn new(mut manifest: Value) -> Self {
+        authored::enveloped(&mut manifest);
+        Self {
+            id: Manifest::of_snapshot(manifest.clone()).id,
+            manifest,
+        }
+    }
+}
+
+/// Whether some manifests are just these objects.
+pub fn is_same<'a>(
+    objects: &[Object],
+    manifests: impl ExactSizeIterator<Item = &'a Manifest>,
+) -> bool {
+    manifests.len() == objects.len()
+        && manifests.into_iter().all(|manifest| {
+            let mut stored = manifest.object.clone();
+            authored::enveloped(&mut stored);
+            objects.iter().any(|object| object.manifest == stored)
+        })
+}
+
+/// A refusal: what is wrong, before anything was written.
+pub fn refused(problems: &[String]) -> String {
+    format!("nothing was changed:\n  {}", problems.join("\n  "))
+}

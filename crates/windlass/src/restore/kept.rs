@@ -1,0 +1,148 @@
+//! Which clusters keep a version that the hub does not know, by the statuses of their bindings.
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Binding;
+use windlass_client::suggest;
+use windlass_plan::binding_status::kept::{VERSION_KEPT, kept_record};
+use windlass_plan::owner::placement_of;
+use windlass_render::revision::{Record, Revision};
+use windlass_status::conditions::find;
+
+/// A cluster that keeps a version of a placement.
+#[derive(Clone)]
+pub struct Kept {
+    /// The placement.
+    pub placement: ObjectKey,
+    /// The binding that stands for it on the cluster.
+    pub binding: Binding,
+    /// What the cluster records of the version that it has.
+    pub record: String,
+}
+
+impl Kept {
+    /// What a binding says.
+    pub fn of(binding: Binding) -> Option<Self> {
+        Some(Self {
+            placement: placement_of(&binding)?,
+            record: kept_record(&binding)?.to_owned(),
+            binding,
+        })
+    }
+
+    /// The cluster.
+    pub fn cluster(&self) -> &str {
+        &self.binding.spec.target_cluster
+    }
+
+    /// The version that the cluster has.
+    pub fn revision(&self) -> Option<Revision> {
+        Record::parse(&self.record).revision
+    }
+
+    fn content(&self) -> Record {
+        Record::parse(&self.record).content()
+    }
+
+    /// Why the hub does not know it.
+    pub fn reason(&self) -> &str {
+        let status = self.binding.status.as_ref();
+        let conditions = status.and_then(|status| status.conditions.as_deref());
+        conditions
+            .and_then(|conditions| find(conditions, VERSION_KEPT))
+            .map_or("", |condition| &condition.reason)
+    }
+}
+
+/// One cluster of a placement whose version can count for all that are listed.
+///
+/// # Errors
+/// When they have different ones, or overrides made them differ.
+pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
+    let (first, rest) = kept
+        .split_first()
+        .ok_or_else(|| "no cluster keeps a version".to_owned())?;
+    let Some(other) = rest.iter().find(|other| other.content() != first.content()) else {
+        return Ok(first);
+    };
+    let placement = &first.placement;
+    let (one, another) = (first.content().revision, other.content().revision);
+    if one.is_some() && one == another {
+        return Err(format!(
+            "clusters {} and {} have the same version of placement {placement}, but overrides made them differ, so \
+             the hub can't restore the originals from them. On the hub, apply the objects that placement {placement} \
+             selects, and its overrides; then: windlass recover {placement} --accept hub{}",
+            first.cluster(),
+            other.cluster(),
+            suggest::flags()
+        ));
+    }
+    let named: Vec<String> = kept
+        .iter()
+        .map(|kept| match kept.revision() {
+            Some(revision) => format!("{} ({})", kept.cluster(), revision.index),
+            None => kept.cluster().to_owned(),
+        })
+        .collect();
+    Err(format!(
+        "clusters keep different versions of placement {placement}: {}; choose one with --cluster NAME",
+        named.join(", ")
+    ))
+}
+
+/// The name of a binding, for messages of errors.
+pub fn name_of(binding: &Binding) -> String {
+    format!("{} {}", binding.kind_text(), binding.name_any())
+}
+
+#[cfg(test)]
+pub mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// A cluster that keeps what it records so.
+    pub fn kept(cluster: &str, record: &str, reason: &str) -> Kept {
+        let message = format!("The cluster keeps what it records as {record}");
+        let binding = serde_json::from_value(json!({
+            "metadata": {"name": "web", "labels": {"kubernetes-fleet.io/parent-CRP": "web"}},
+            "spec": {"state": "Bound", "resourceSnapshotName": "web-3-snapshot", "targetCluster": cluster,
+                "schedulingPolicySnapshotName": "web-0",
+                "clusterDecision": {"clusterName": cluster, "selected": true, "reason": ""}},
+            "status": {"conditions": [{"type": "VersionKept", "status": "True", "reason": reason, "message": message,
+                "lastTransitionTime": "2026-01-01T00:00:00Z"}]},
+        }));
+        Kept::of(binding.unwrap()).unwrap()
+    }
+
+    #[test]
+    fn whose_version_counts() {
+        let rows = [
+            (vec!["d/u/5/h", "d/u/5/h"], Ok("a")),
+            (vec!["d/u/5/h"], Ok("a")),
+            (
+                vec!["d/u/5/h", "e/u/6/i"],
+                Err("a (5), b (6); choose one with --cluster"),
+            ),
+            (
+                vec!["d/u/5/h", "e/u/5/h"],
+                Err("overrides made them differ"),
+            ),
+            (vec!["d", "e"], Err("a, b; choose one with --cluster")),
+            (vec![], Err("no cluster")),
+        ];
+        for (records, expected) in rows {
+            let all: Vec<Kept> = records
+                .iter()
+                .zip(["a", "b"])
+                .map(|(record, cluster)| kept(cluster, record, "UnknownVersion"))
+                .collect();
+            let all: Vec<&Kept> = all.iter().collect();
+            match (choose(&all), expected) {
+                (Ok(kept), Ok(cluster)) => assert_eq!(kept.cluster(), cluster),
+                (Err(why), Err(words)) => assert!(why.contains(words), "{why}"),
+                (other, _) => panic!("{records:?}: {:?}", other.map(Kept::cluster)),
+            }
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Manifests, read off the objects of an AppliedWork.
+
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Client, ResourceExt};
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_client::member_clusters::unanswered;
+use windlass_cluster::{Discovery, Writer};
+use windlass_member::extract::manifest_of;
+use windlass_member::inventory::{digest_of, id_of};
+use windlass_member::object::{FIELD_MANAGER, is_owned_by};
+use windlass_plan::selection::order;
+use windlass_render::manifest::ManifestId;
+use windlass_status::digest::Digest;
+
+use super::Object;
+
+/// The objects of an AppliedWork as the hub had them, in the order in which they can be created.
+///
+/// # Errors
+/// Which of them can't be read back, and why.
+pub async fn read(
+    cluster: &str,
+    client: &Client,
+    work: &AppliedWork,
+) -> Result<Vec<Object>, Vec<String>> {
+    let member = Writer::new(client.clone(), FIELD_MANAGER);
+    let discovery = Discovery::new(client.clone());
+    let (mut objects, mut problems) = (Vec::new(), Vec::new());
+    let status = work.status.as_ref();
+    let entries = status.and_then(|status| status.applied_resources.as_deref());
+    for entry in entries.unwrap_or_default() {
+        let id = id_of(entry);
+        let live = match kind_of(&discovery, entry, &id).await {
+            Ok(Some(kind)) => {
+                member
+                    .get_dyn(&kind, id.namespace.as_deref(), &id.name)
+                    .await
+            }
+            Ok(None) => Ok(None),
+            Err(error) => Err(error),
+        };
+        let live = live.map_err(|error| vec![unanswered(cluster, &error)])?;
+        match object_of(work, entry, live.as_ref()) {
+            Ok(object) => objects.push(object),
+            Err(why) => problems.push(format!("{id} on cluster {cluster} {why}")),
+        }
+    }
+    if !problems.is_empty() {
+        return Err(problems);
+    }
+    Ok(in_order(objects))
+}
+
+/// Objects as manifests have them, in the order in which they can be created.
+pub fn objects(manifests: Vec<Value>) -> Vec<Object> {
+    in_order(manifests.into_iter().map(Object::new).collect())
+}
+
+fn in_order(mut objects: Vec<Object>) -> Vec<Object> {
+    objects.stable_sort_by_key(|object| order::key(&object.id));
+    objects
+}
+
+/// How to address an entry's kind.
+async fn kind_of(
+    discovery: &Discovery,
+    entry: &AppliedResourceMeta,
+    id: &ManifestId,
+) -> Result<Option<ApiResource>, windlass_cluster::ApiError> {
+    let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+    match entry
+        .resource
+        .as_deref()
+        .filter(|plural| !plural.is_empty())
+    {
+        Some(plural) => Ok(Some(ApiResource::from_gvk_with_plural(&gvk, plural))),
+        None => Ok(discovery.kind(&gvk).await?.map(|known| known.resource)),
+    }
+}
+
+/// The object that the hub had, given the cluster's; or why it can't be told.
+fn object_of(
+    work: &AppliedWork,
+    entry: &AppliedResourceMeta,
+    live: Option<&DynamicObject>,
+) -> Result<Object, &'static str> {
+    let live = live.ok_or("no longer exists: create it on the hub")?;
+    if !is_owned_by(live, &work.uid().unwrap_or_default()) {
+        return Err("now has another owner: create it on the hub");
+    }
+    let changed =
+        "was changed by somebody else after the hub applied it: apply its manifest on the hub";
+    let manifest = manifest_of(live).ok_or(changed)?;
+    // The server gives every Namespace a finalizer in its spec, whatever is applied.
+    let is_exact = id_of(entry).kind == "Namespace"
+        || digest_of(entry).is_none_or(|digest| Digest::of_json(&manifest).is(digest));
+    if !is_exact {
+        return Err(changed);
+    }
+    Ok(Object::new(manifest))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_what_is_as_it_was_applied_is_read_back() {
+        let mut work = AppliedWork::default();
+        work.metadata.uid = Some("u".into());
+        let manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "1"}});
+        let live = |owner: &str, manager: &str| -> DynamicObject {
+            let mut live: Value = manifest.clone();
+            live["metadata"]["ownerReferences"] =
+                json!([{"apiVersion": "g/v1", "kind": "AppliedWork", "name": "w", "uid": owner}]);
+            live["metadata"]["managedFields"] = json!([{"manager": manager, "operation": "Apply",
+                "apiVersion": "v1", "fieldsType": "FieldsV1", "fieldsV1": {"f:data": {"f:a": {}}}}]);
+            serde_json::from_value(live).unwrap()
+        };
+        let entry = |digest: Option<String>| AppliedResourceMeta {
+            kind: Some("ConfigMap".into()),
+            digest,
+            ..Default::default()
+        };
+        let exact = || Some(Digest::of_json(&manifest).to_string());
+        let other = || Some(Digest::of_bytes(b"").to_string());
+        let ours = || Some(live("u", FIELD_MANAGER));
+        for (live, digest, expected) in [
+            (ours(), exact(), Ok(())),
+            (ours(), None, Ok(())),
+            (ours(), other(), Err("was changed by somebody else")),
+            (
+                Some(live("u", "kubectl")),
+                exact(),
+                Err("was changed by somebody else"),
+            ),
+            (
+                Some(live("v", FIELD_MANAGER)),
+                exact(),
+                Err("now has another owner"),
+            ),
+            (None, exact(), Err("no longer exists")),
+        ] {
+            match (object_of(&work, &entry(digest), live.as_ref()), expected) {
+                (Ok(object), Ok(())) => assert_eq!(object.manifest, manifest),
+                (Err(why), Err(words)) => assert!(why.contains(words), "{why}"),
+                (other, _) => panic!("{other:?}, and not {expected:?}"),
+            }
+        }
+    }
+}

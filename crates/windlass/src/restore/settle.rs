@@ -1,0 +1,266 @@
+//! Waits until the hub knows the versions that clusters keep.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::runtime::watcher;
+use kube::{Client, ResourceExt};
+use tokio::sync::Notify;
+use windlass_api::conditions::Stage;
+use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, labels};
+use windlass_client::{Failure, api_failure, suggest};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::binding_status::kept::kept_record;
+use windlass_status::conditions::find;
+
+use super::Object;
+use super::kept::{Kept, name_of};
+use super::snapshots::content;
+use crate::kubernetes::update;
+use crate::restore;
+
+/// How long the hub may take to detect that it has the same version as a cluster.
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A cluster, and what it records of the version that it has.
+pub struct Keeper {
+    /// The cluster.
+    pub cluster: String,
+    /// Its record.
+    pub record: String,
+}
+
+pub fn late(cluster: &str, placement: &ObjectKey) -> String {
+    format!(
+        "cluster {cluster} still keeps its version of placement {placement}; is the hub running, and does the \
+         cluster answer? To check again: windlass recover {placement}{}",
+        suggest::flags()
+    )
+}
+
+/// Waits until the hub knows what the clusters have. It finds that out by itself where it would deliver just that;
+/// where the same objects are to be applied in another way, it is reported.
+pub async fn settle(
+    hub: &Writer,
+    placement: &ObjectKey,
+    clusters: &[Keeper],
+    objects: &[Object],
+    filter: &ApiFilter,
+    until: Instant,
+) -> Result<(), Failure> {
+    let followed = Followed::start(hub.client(), placement);
+    loop {
+        let detection_deadline = until.min(clock::monotonic() + DETECTION_TIMEOUT);
+        let states = followed.settled(clusters, detection_deadline).await?;
+        let waiting = clusters.iter().zip(states);
+        let waiting: Vec<&Keeper> = waiting
+            .filter(|(_, state)| *state == ClusterState::Waits)
+            .map(|(keeper, _)| keeper)
+            .collect();
+        let Some(first) = waiting.first() else {
+            return Ok(());
+        };
+        if clock::monotonic() >= until {
+            return Err(late(&first.cluster, placement).into());
+        }
+        for keeper in waiting {
+            let kept = followed.binding(&keeper.cluster);
+            let Some(kept) = kept.and_then(|binding| Kept::of((*binding).clone())) else {
+                continue;
+            };
+            let content = content(hub.client(), &kept.binding, filter).await;
+            if content.is_ok_and(|content| {
+                let manifests = content.manifests.iter().map(|manifest| &**manifest);
+                restore::is_same(objects, manifests)
+            }) {
+                // One that somebody else changes is looked at again.
+                mark(hub, &[&kept]).await?;
+            }
+        }
+    }
+}
+
+/// Has the hub replace the versions that clusters keep. Says of how many, up to the first that somebody else changes at the
+/// same moment.
+pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
+    for (marked, kept) in all.iter().enumerate() {
+        let api = api_in::<Binding>(hub.client().clone(), &kept.placement.namespace);
+        let live = api.get_opt(&kept.binding.name_any()).await;
+        let failed =
+            |error: &ApiError| api_failure(&format!("updating {}", name_of(&kept.binding)), error);
+        let live = live.map_err(ApiError::from_kube);
+        let Some(mut live) = live.map_err(|error| failed(&error))? else {
+            continue;
+        };
+        if !update::annotate(&mut live, labels::REPLACE_VERSION, &kept.record) {
+            continue;
+        }
+        match hub.replace(&live).await {
+            Ok(_) => {}
+            Err(ApiError::Conflict(_)) => return Ok(marked),
+            Err(error) => return Err(failed(&error)),
+        }
+    }
+    Ok(all.len())
+}
+
+/// The state of a cluster that kept a version.
+#[derive(Debug, PartialEq, Eq)]
+pub enum ClusterState {
+    /// It keeps it still.
+    Waits,
+    /// It has a version that the hub knows.
+    Known,
+    /// It has that, and it is not available yet.
+    Coming,
+    /// It has that in part, or keeps another one.
+    Failed(String),
+}
+
+impl ClusterState {
+    /// By what the cluster's binding says.
+    pub fn of(binding: Option<&Binding>, record: &str) -> Self {
+        let kept = binding.and_then(kept_record);
+        let status = binding.and_then(|binding| binding.status.as_ref());
+        let conditions = status.and_then(|status| status.conditions.as_deref());
+        let conditions = conditions.unwrap_or_default();
+        match kept {
+            Some(kept) if kept == record => return Self::Waits,
+            Some(_) => return Self::Failed("it now keeps a different version".to_owned()),
+            None if find(conditions, Stage::WorkSynchronized.as_str()).is_none() => {
+                return Self::Waits;
+            }
+            None => {}
+        }
+        let failed = [Stage::Overridden, Stage::WorkSynchronized, Stage::Applied]
+            .into_iter()
+            .filter_map(|stage| find(conditions, stage.as_str()))
+            .find(|condition| condition.status == "False");
+        failed.map_or(Self::Known, |condition| {
+            Self::Failed(condition.message.clone())
+        })
+    }
+}
+
+/// The bindings of a placement, as they change.
+pub struct Followed {
+    pub cache: Cache<Binding>,
+    changed: Arc<Notify>,
+}
+
+impl Followed {
+    pub fn start(hub: &Client, placement: &ObjectKey) -> Self {
+        let changed = Arc::new(Notify::new());
+        let notifier = Arc::clone(&changed);
+        let options = CacheOptions {
+            on_change: Arc::new(move |_| notifier.notify_one()),
+            ..Default::default()
+        };
+        let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+        let only = watcher::Config::default().labels(&label);
+        let api = api_in(hub.clone(), &placement.namespace);
+        Self {
+            cache: Cache::start("recover", api, only, options),
+            changed,
+        }
+    }
+
+    /// The binding that stands for a cluster.
+    pub fn binding(&self, cluster: &str) -> Option<Arc<Binding>> {
+        let all = self.cache.list().into_iter();
+        let mut live = all.filter(|binding| binding.metadata.deletion_timestamp.is_none());
+        live.find(|binding| binding.spec.target_cluster == cluster)
+    }
+
+    /// How clusters stand, once none of them waits any more or the time is up.
+    ///
+    /// # Errors
+    /// When the bindings may not be watched.
+    async fn settled(
+        &self,
+        clusters: &[Keeper],
+        until: Instant,
+    ) -> Result<Vec<ClusterState>, Failure> {
+        let state =
+            |of: &Keeper| ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record);
+        let check = || clusters.iter().map(state).collect::<Vec<_>>();
+        self.when(
+            check,
+            |states| !states.contains(&ClusterState::Waits),
+            until,
+        )
+        .await
+    }
+
+    /// Returns the result of `check` once it is enough or the time is up.
+    pub async fn when<T>(
+        &self,
+        check: impl Fn() -> T,
+        is_enough: impl Fn(&T) -> bool,
+        until: Instant,
+    ) -> Result<T, Failure> {
+        loop {
+            let seen = check();
+            if is_enough(&seen) || clock::monotonic() >= until {
+                return Ok(seen);
+            }
+            // A failed watch sends no notification, so check it regularly.
+            let next = until.min(clock::monotonic() + DETECTION_TIMEOUT);
+            if let Some(error) = self.cache.failure().filter(|error| !error.is_outage()) {
+                return Err(api_failure("watching the bindings", &error));
+            }
+            tokio::select! {
+                biased;
+                () = self.changed.notified() => {}
+                () = clock::sleep_until(next) => {}
+            }
+        }
+    }
+}
+
+impl Drop for Followed {
+    fn drop(&mut self) {
+        self.cache.stop();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::restore::kept::tests::kept;
+
+    #[test]
+    fn how_a_cluster_stands() {
+        let of = |conditions: serde_json::Value| {
+            let mut binding = kept("east", "d/u/5/h", "UnknownVersion").binding;
+            binding.status = serde_json::from_value(json!({ "conditions": conditions })).unwrap();
+            ClusterState::of(Some(&binding), "d/u/5/h")
+        };
+        let condition = |type_: &str, status: &str, message: &str| {
+            json!({"type": type_, "status": status, "reason": "R", "message": message,
+                "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        };
+        let record = |record: &str| {
+            let message = format!("The cluster keeps what it records as {record}");
+            json!([condition("VersionKept", "True", &message)])
+        };
+        assert_eq!(ClusterState::of(None, "d/u/5/h"), ClusterState::Waits);
+        assert_eq!(of(json!([])), ClusterState::Waits, "it is new");
+        assert_eq!(of(record("d/u/5/h")), ClusterState::Waits);
+        assert!(matches!(of(record("e/u/6/i")), ClusterState::Failed(_)));
+        let applied = |status| {
+            json!([
+                condition("WorkSynchronized", "True", ""),
+                condition("Applied", status, "why")
+            ])
+        };
+        assert_eq!(of(applied("True")), ClusterState::Known);
+        assert_eq!(of(applied("False")), ClusterState::Failed("why".to_owned()));
+    }
+}

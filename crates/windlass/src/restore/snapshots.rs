@@ -1,0 +1,68 @@
+//! Reads the resource snapshots of a placement.
+
+use std::sync::Arc;
+
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt};
+use windlass_api::scoped::{Binding, Snapshot};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::content::Content;
+use windlass_plan::owner::placement_of;
+use windlass_plan::render::{self, Origin};
+use windlass_plan::snapshots::{Groups, meta_of};
+use windlass_status::kubefleet::ResourceHashes;
+
+/// The snapshot that a binding names.
+pub fn master_of(binding: &Binding) -> ObjectKey {
+    ObjectKey::namespaced(
+        binding.namespace().unwrap_or_default(),
+        &binding.spec.resource_snapshot_name,
+    )
+}
+
+/// The resource snapshots of a placement, without what they hold.
+pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
+    let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let of_it = ListParams::default().labels(&label);
+    let found = api.list_metadata(&of_it).await;
+    let found = found.map_err(ApiError::from_kube)?.items.into_iter();
+    let metas: Vec<_> = found.map(|meta| Arc::new(meta_of(meta.metadata))).collect();
+    Ok(Groups::of(&metas))
+}
+
+/// What the snapshot holds that a binding names, envelopes opened.
+///
+/// # Errors
+/// Why that can't be said.
+pub async fn content(
+    hub: &Client,
+    binding: &Binding,
+    filter: &ApiFilter,
+) -> Result<Content, String> {
+    let master = master_of(binding);
+    let placement =
+        placement_of(binding).ok_or_else(|| "the binding names no placement".to_owned())?;
+    let failed = |error: ApiError| format!("reading snapshot {master} failed: {}", error.message());
+    let missing = || format!("resource snapshot {master} does not exist or is not complete");
+    let api: Api<Snapshot> = api_in(hub.clone(), &master.namespace);
+    let groups = groups(hub, &placement).await.map_err(failed)?;
+    let group = groups.by_name(&master.name);
+    let (index, group) = group
+        .filter(|(_, group)| group.is_complete())
+        .ok_or_else(missing)?;
+    let (mut objects, mut origins) = (Vec::new(), Vec::new());
+    for (number, part) in group.objects().enumerate() {
+        let part = api.get_opt(&part.name_any()).await;
+        let part = part.map_err(ApiError::from_kube).map_err(failed)?;
+        let selected = part.ok_or_else(missing)?.spec.selected_resources;
+        origins.extend(selected.iter().map(|_| Origin::in_part(number)));
+        objects.extend(selected.into_iter().map(|raw| raw.0));
+    }
+    let hashes = ResourceHashes::of(&objects);
+    let opened = render::open_stored(group, objects, &origins, filter);
+    Ok(opened.into_content(placement, (index, group), hashes))
+}

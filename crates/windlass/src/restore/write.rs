@@ -1,0 +1,199 @@
+//! Objects created and replaced on the hub.
+
+use std::time::Duration;
+
+use kube::core::{DynamicObject, GroupVersionKind};
+use serde_json::Value;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{ApiError, Discovery, Writer, clock};
+use windlass_plan::selection::authored;
+use windlass_plan::selection::sanitise::sanitise;
+use windlass_plan::selection::written::Written;
+
+use super::Object;
+use crate::kubernetes::wait;
+use crate::terminal::stdio::print_line;
+
+/// How often a change is tried again that met somebody else's.
+const TRIES: usize = 5;
+/// How long a kind is waited for whose CustomResourceDefinition has just been created.
+const ESTABLISHED: Duration = Duration::from_secs(15);
+
+/// What became of an object.
+enum Done {
+    Created,
+    Replaced,
+    Unchanged,
+}
+
+/// Creates what is missing on the hub and replaces what differs, in order. Run again, it goes on.
+///
+/// # Errors
+/// Which object can't be written, and why.
+pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
+    let discovery = Discovery::new(hub.client().clone());
+    // Before anything is written.
+    for object in objects
+        .iter()
+        .filter(|object| !is_defined_by(objects, object))
+    {
+        kind_of(&discovery, object, false).await?;
+    }
+    for object in objects {
+        let kind = kind_of(&discovery, object, true).await?;
+        let done = put(hub, &kind, object).await;
+        let done = done
+            .map_err(|error| api_failure(&format!("writing {} on the hub", object.id), &error))?;
+        match done {
+            Done::Created => print_line(&format!("created {} on the hub", object.id)),
+            Done::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
+            Done::Unchanged => {}
+        }
+    }
+    Ok(())
+}
+
+/// Whether the CustomResourceDefinition of an object may be among these.
+fn is_defined_by(all: &[Object], object: &Object) -> bool {
+    all.iter().any(|other| {
+        other.id.kind == "CustomResourceDefinition"
+            && other
+                .manifest
+                .pointer("/spec/group")
+                .and_then(Value::as_str)
+                == Some(&object.id.group)
+    })
+}
+
+/// How the hub knows the kind of an object, which may have been defined a moment ago.
+async fn kind_of(
+    discovery: &Discovery,
+    object: &Object,
+    is_coming: bool,
+) -> Result<KnownKind, Failure> {
+    let id = &object.id;
+    let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+    let timeout = if is_coming {
+        ESTABLISHED
+    } else {
+        Duration::ZERO
+    };
+    let until = clock::monotonic() + timeout;
+    let found = wait::poll(until, Duration::from_millis(200), async || {
+        let found = discovery.kind(&gvk).await;
+        found.map_err(|error| api_failure("listing the hub's kinds", &error))
+    });
+    found.await?.ok_or_else(|| {
+        format!(
+            "the hub does not know the kind of {id} ({}): apply its CustomResourceDefinition there, then run \
+             this command again",
+            id.api_version()
+        )
+        .into()
+    })
+}
+
+async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, ApiError> {
+    let id = &object.id;
+    let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
+    let mut conflict = ApiError::transient("it keeps changing");
+    for _ in 0..TRIES {
+        let live = hub
+            .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
+            .await?;
+        let result = match live {
+            None => {
+                let new = serde_json::from_value(object.manifest.clone()).map_err(unreadable)?;
+                let created = hub.create_dyn(&kind.resource, &new).await;
+                created.map(|_| Done::Created)
+            }
+            Some(live) if live.metadata.deletion_timestamp.is_some() => {
+                return Err(ApiError::Rejected("it is being deleted".to_owned()));
+            }
+            Some(live) => match replaced(&live, &object.manifest) {
+                None => return Ok(Done::Unchanged),
+                Some(new) => {
+                    let new: DynamicObject = serde_json::from_value(new).map_err(unreadable)?;
+                    let replaced = hub.replace_dyn(&kind.resource, &new).await;
+                    replaced.map(|_| Done::Replaced)
+                }
+            },
+        };
+        match result {
+            Err(error @ (ApiError::Conflict(_) | ApiError::AlreadyExists(_))) => conflict = error,
+            other => return other,
+        }
+        clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+    }
+    Err(conflict)
+}
+
+/// The hub's object with another content; none when it has that already.
+fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
+    let written = Written::of(live);
+    let live = serde_json::to_value(live).ok()?;
+    let mut stored = live.clone();
+    sanitise(&mut stored);
+    authored::restore(&written, &live, &mut stored);
+    if stored == *manifest {
+        return None;
+    }
+    let mut new = manifest.clone();
+    keep_own(&live, &stored, &mut new);
+    Some(new)
+}
+
+/// Carries over what an object has on the hub alone: what is not `stored` in snapshots.
+fn keep_own(live: &Value, stored: &Value, new: &mut Value) {
+    match (live, new) {
+        (Value::Object(live), Value::Object(new)) => {
+            for (field, value) in live {
+                match (stored.get(field), new.get_mut(field)) {
+                    (None, None) => drop(new.insert(field.clone(), value.clone())),
+                    (Some(stored), Some(new)) => keep_own(value, stored, new),
+                    (None, Some(_)) | (Some(_), None) => {}
+                }
+            }
+        }
+        (Value::Array(live), Value::Array(new)) if live.len() == new.len() => {
+            for (place, (live, new)) in live.iter().zip(new).enumerate() {
+                if let Some(stored) = stored.get(place) {
+                    keep_own(live, stored, new);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn what_the_hub_alone_has_stays() {
+        let service = |spec: Value, metadata: Value| json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec});
+        let live = service(
+            json!({"clusterIP": "10.0.0.1", "type": "NodePort", "old": 1, "ports": [{"port": 80, "nodePort": 30000}]}),
+            json!({"name": "s", "uid": "u", "resourceVersion": "7", "labels": {"old": "1"}}),
+        );
+        let live: DynamicObject = serde_json::from_value(live).unwrap();
+        let same = service(
+            json!({"type": "NodePort", "old": 1, "ports": [{"port": 80}]}),
+            json!({"name": "s", "labels": {"old": "1"}}),
+        );
+        assert_eq!(replaced(&live, &same), None);
+        let manifest = service(
+            json!({"type": "NodePort", "ports": [{"port": 81}]}),
+            json!({"name": "s", "labels": {"new": "1"}}),
+        );
+        let expected = service(
+            json!({"clusterIP": "10.0.0.1", "type": "NodePort", "ports": [{"port": 81, "nodePort": 30000}]}),
+            json!({"name": "s", "uid": "u", "resourceVersion": "7", "labels": {"new": "1"}}),
+        );
+        assert_eq!(replaced(&live, &manifest), Some(expected));
+    }
+}

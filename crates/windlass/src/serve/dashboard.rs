@@ -1,0 +1,83 @@
+//! Binds the dashboard's port, in the hub and on a user's machine.
+
+use std::convert::Infallible;
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use clap::ArgAction;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tokio::net::TcpListener;
+use windlass_client::Failure;
+use windlass_cluster::kubeconfig::Files;
+use windlass_dashboard::Dashboard;
+use windlass_hub::ApiFilter;
+
+use super::listen::{self, Listen};
+use crate::flags::values;
+
+/// The hub uses the two ports before this one.
+const PORT: u16 = 8082;
+
+/// The hub's flags for the dashboard.
+#[derive(Clone, clap::Args)]
+pub struct HubFlags {
+    /// Serve the dashboard. Each user signs in with their own token; the dashboard never uses the hub's permissions.
+    #[arg(long, env = "WINDLASS_DASHBOARD", default_value = "false", action = ArgAction::Set, num_args = 0..=1,
+        require_equals = true, default_missing_value = "true", value_parser = values::yes)]
+    dashboard: bool,
+    /// Address of the dashboard. Default: :8082 in a Pod, 127.0.0.1:8082 outside of one.
+    #[arg(long, env = "WINDLASS_DASHBOARD_BIND_ADDRESS", value_parser = Listen::of)]
+    dashboard_bind_address: Option<Listen>,
+    /// Host names at which users reach the dashboard, separated by commas. localhost and 127.0.0.1 always work.
+    #[arg(long, env = "WINDLASS_DASHBOARD_HOSTS", value_name = "NAMES", value_delimiter = ',', value_parser = windlass_dashboard::host_name)]
+    dashboard_hosts: Vec<String>,
+}
+
+impl HubFlags {
+    /// Binds the address. The result serves until it is dropped.
+    pub async fn listen(
+        self,
+        hub: &Files,
+        filter: ApiFilter,
+    ) -> Result<BoxFuture<'static, Infallible>, Failure> {
+        let address = listen::on(
+            self.dashboard_bind_address,
+            listen::is_in_pod(),
+            PORT,
+            Some(PORT),
+        );
+        let Some(address) = address.filter(|_| self.dashboard) else {
+            return Ok(std::future::pending().boxed());
+        };
+        let dashboard = Dashboard::for_tokens(hub.read()?).await?;
+        let listener = TcpListener::bind(address).await.map_err(|error| {
+            format!("can't serve the dashboard on {address}: {error}; set --dashboard-bind-address")
+        })?;
+        tracing::info!(address = %listener.local_addr()?, "serving the dashboard");
+        Ok(dashboard.serve(listener, self.dashboard_hosts, filter))
+    }
+}
+
+/// Serves the dashboard with the client's credentials, until the future is dropped. Also returns its address.
+pub async fn serve(
+    client: kube::Client,
+    filter: ApiFilter,
+) -> Result<(String, BoxFuture<'static, Infallible>), Failure> {
+    let dashboard = Dashboard::for_user(client, "").await?;
+    let listener = bind(None).await?;
+    let url = format!("http://{}/", listener.local_addr()?);
+    Ok((url, dashboard.serve(listener, Vec::new(), filter)))
+}
+
+pub async fn bind(port: Option<u16>) -> Result<TcpListener, Failure> {
+    let at = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let address = at(port.unwrap_or(PORT));
+    let bound = match TcpListener::bind(address).await {
+        Err(error) if port.is_none() && error.kind() == ErrorKind::AddrInUse => {
+            TcpListener::bind(at(0)).await
+        }
+        bound => bound,
+    };
+    bound.map_err(|error| format!("can't listen on {address}: {error}; use another --port").into())
+}

@@ -1,0 +1,34 @@
+//! Where a process serves its pages.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use crate::flags::values;
+
+/// An address to listen on, or none.
+#[derive(Clone, Copy)]
+pub struct Listen(Option<SocketAddr>);
+
+impl Listen {
+    pub fn of(text: &str) -> Result<Self, String> {
+        values::address(text).map(Self)
+    }
+}
+
+/// What was asked for, or the default: KubeFleet's in a Pod, where a Service and probes have to reach it.
+pub fn on(
+    asked: Option<Listen>,
+    in_pod: bool,
+    pod: u16,
+    outside: Option<u16>,
+) -> Option<SocketAddr> {
+    match asked {
+        Some(Listen(address)) => address,
+        None if in_pod => Some((Ipv4Addr::UNSPECIFIED, pod).into()),
+        None => outside.map(|port| (Ipv4Addr::LOCALHOST, port).into()),
+    }
+}
+
+/// Whether this process runs in a Pod.
+pub fn is_in_pod() -> bool {
+    std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+}

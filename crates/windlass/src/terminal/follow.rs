@@ -1,0 +1,56 @@
+//! Redraws an operation until it is done.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+use windlass_client::Failure;
+
+use super::screen::Screen;
+
+/// How often to redraw. No event reports a higher age, or that an object has become unreadable.
+const REDRAW: Duration = Duration::from_secs(1);
+
+/// The progress of the operation on the screen.
+pub enum Progress {
+    /// It is not done.
+    Open,
+    /// It is done if nothing changes for so long.
+    Settles(Duration),
+    /// It is done, or nobody reads any more.
+    Over,
+}
+
+/// Calls `check` to redraw after each change and each second, until the operation is done.
+pub async fn on_screen(
+    mut changes: watch::Receiver<()>,
+    mut screen: Screen,
+    mut check: impl FnMut(&mut Screen) -> Result<Progress, Failure>,
+) -> Result<(), Failure> {
+    loop {
+        changes.mark_unchanged();
+        let (pause, settles) = match check(&mut screen)? {
+            Progress::Over => return Ok(()),
+            Progress::Settles(pause) => (pause, true),
+            Progress::Open => (REDRAW, false),
+        };
+        let is_quiet = tokio::time::timeout(pause, changes.changed())
+            .await
+            .is_err();
+        if is_quiet && settles {
+            return Ok(());
+        }
+    }
+}
+
+/// Follows for a limited time, if there is a limit. `late` says what has not happened by then.
+pub async fn within(
+    limit: Option<Duration>,
+    followed: impl Future<Output = Result<(), Failure>>,
+    late: impl FnOnce(u64) -> String,
+) -> Result<(), Failure> {
+    let Some(limit) = limit else {
+        return followed.await;
+    };
+    let result = tokio::time::timeout(limit, followed).await;
+    result.unwrap_or_else(|_| Err(late(limit.as_secs()).into()))
+}

@@ -1,0 +1,102 @@
+//! Prints lists. A list names the objects that this version can't read, and shows the rest.
+
+use kube::Resource;
+use kube::api::ApiResource;
+use serde::Serialize;
+use serde_json::{Value, json};
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Scope;
+use windlass_client::Failure;
+use windlass_cluster::Unreadable;
+use windlass_views::naming;
+use windlass_views::table::line;
+
+use super::output::Output;
+
+/// An unreadable object in a list.
+pub struct Entry {
+    pub kind: ApiResource,
+    /// The field that has the name in the JSON of the other entries.
+    pub name_field: &'static str,
+    pub key: ObjectKey,
+    pub error: String,
+}
+
+impl Entry {
+    pub fn of(kind: ApiResource, name_field: &'static str, object: &Unreadable) -> Self {
+        Self {
+            kind,
+            name_field,
+            key: object.key.clone(),
+            error: object.error.clone(),
+        }
+    }
+
+    /// The entries for a type that exists in both scopes.
+    pub fn scoped<K: Resource<DynamicType = Scope>>(
+        name_field: &'static str,
+        objects: &[Unreadable],
+    ) -> Vec<Self> {
+        let entry = |object: &Unreadable| {
+            let scope = Scope::of_namespace(Some(&object.key.namespace));
+            Self::of(ApiResource::erase::<K>(&scope), name_field, object)
+        };
+        objects.iter().map(entry).collect()
+    }
+
+    pub fn name(&self) -> String {
+        naming::name(&self.kind.kind, &self.kind.group, &self.key.name)
+    }
+
+    pub fn text(&self) -> String {
+        line(&format!(
+            "{} {} can't be read: {}",
+            self.kind.kind, self.key, self.error
+        ))
+    }
+
+    pub fn view(&self) -> Value {
+        let mut view = json!({ self.name_field: self.key.name, "unreadable": self.error });
+        if !self.key.namespace.is_empty() {
+            view["namespace"] = json!(self.key.namespace);
+        }
+        view
+    }
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Item<'a, V> {
+    Readable(&'a V),
+    Unreadable(Value),
+}
+
+/// Prints a list with its unreadable objects. `table` shows the `views`, and `notes` follow it.
+pub fn print_list<V: Serialize>(
+    output: Output,
+    (table, notes): (&str, &str),
+    views: &[V],
+    names: impl Iterator<Item = String>,
+    unreadable: &[Entry],
+) -> Result<(), Failure> {
+    // An empty table says that there are no such objects.
+    let mut text = match views.is_empty() && !unreadable.is_empty() {
+        true => String::new(),
+        false => table.to_owned(),
+    };
+    for entry in unreadable {
+        text += &(entry.text() + "\n");
+        if !output.is_text() {
+            eprintln!("windlass: {}", entry.text());
+        }
+    }
+    let others = unreadable
+        .iter()
+        .map(|entry| Item::Unreadable(entry.view()));
+    let items: Vec<_> = views.iter().map(Item::Readable).chain(others).collect();
+    output.print(
+        &(text + notes),
+        &items,
+        names.chain(unreadable.iter().map(Entry::name)),
+    )
+}

@@ -1,0 +1,54 @@
+//! The formats of `--output`.
+
+use serde::Serialize;
+use windlass_client::Failure;
+
+use super::stdio;
+
+/// Output format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Output {
+    /// Human-readable text.
+    Table,
+    /// Human-readable text with more details.
+    Wide,
+    /// JSON. With --watch, each change is one line.
+    Json,
+    /// The same data as YAML. With --watch, each change is one document.
+    Yaml,
+    /// Only the names, in the form that kubectl accepts.
+    Name,
+}
+
+impl Output {
+    /// Whether the format is for people.
+    pub const fn is_text(self) -> bool {
+        matches!(self, Self::Table | Self::Wide)
+    }
+
+    pub const fn is_wide(self) -> bool {
+        matches!(self, Self::Wide)
+    }
+
+    /// Prints a result in this format.
+    pub fn print(
+        self,
+        text: &str,
+        view: &impl Serialize,
+        names: impl IntoIterator<Item = String>,
+    ) -> Result<(), Failure> {
+        stdio::print(&match self {
+            Self::Table | Self::Wide => text.to_owned(),
+            Self::Json => serde_json::to_string_pretty(view)? + "\n",
+            Self::Yaml => yaml(&serde_json::to_string(view)?)?,
+            Self::Name => names.into_iter().map(|name| name + "\n").collect(),
+        })
+    }
+}
+
+/// Converts JSON to YAML. Serializing a view directly would turn its enums into YAML tags.
+pub fn yaml(json: &str) -> Result<String, Failure> {
+    Ok(yaml_serde::to_string(&serde_json::from_str::<
+        yaml_serde::Value,
+    >(json)?)?)
+}

@@ -1,0 +1,35 @@
+//! The process's name and standard streams.
+
+use std::io::{ErrorKind, IsTerminal, Write};
+
+use windlass_client::Failure;
+
+/// The name under which the program was started.
+pub fn program() -> String {
+    let path = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
+}
+
+/// Whether to use colour on a stream (<https://no-color.org>).
+pub fn has_colour(stream: &impl IsTerminal) -> bool {
+    stream.is_terminal()
+        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
+}
+
+/// Prints a progress line. A closed output does not stop the command.
+pub fn print_line(line: &str) {
+    drop(writeln!(std::io::stdout(), "{line}"));
+}
+
+/// A command's result. A reader that has seen enough (`| head`) is not an error.
+pub fn print(text: &str) -> Result<(), Failure> {
+    let mut out = std::io::stdout().lock();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(()),
+    }
+}
