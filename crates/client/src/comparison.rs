@@ -33,17 +33,18 @@ const CLUSTERS_AT_ONCE: usize = 16;
 const REQUESTS_AT_ONCE: usize = 8;
 
 /// What to compare, and how to reach the clusters.
+#[non_exhaustive]
 pub struct Comparison<'a> {
-    pub placement: &'a Placement,
-    pub question: Question,
-    pub objects: Objects,
-    pub members: Members,
-    /// A client to use instead of the hub's credentials.
-    pub member: Option<Client>,
+    placement: &'a Placement,
+    question: Question,
+    objects: Objects,
+    members: Members,
+    member: Option<Client>,
 }
 
 /// Which objects of a cluster to compare.
 #[derive(Clone, Copy)]
+#[non_exhaustive]
 pub enum Objects {
     /// Those of the target, and those that the hub would delete.
     All,
@@ -52,7 +53,9 @@ pub enum Objects {
 }
 
 /// The result for one cluster.
+#[non_exhaustive]
 pub struct Compared {
+    /// The cluster's name.
     pub cluster: String,
     /// What the cluster itself has answered.
     pub objects: Vec<ObjectPreview>,
@@ -62,7 +65,36 @@ pub struct Compared {
     pub error: Option<String>,
 }
 
-impl Comparison<'_> {
+impl Compared {
+    /// A result without differences.
+    pub fn new(cluster: String) -> Self {
+        Self {
+            cluster,
+            objects: Vec::new(),
+            reported: Vec::new(),
+            error: None,
+        }
+    }
+}
+
+impl<'a> Comparison<'a> {
+    /// `member` is a client to use instead of the hub's credentials.
+    pub fn new(
+        placement: &'a Placement,
+        question: Question,
+        objects: Objects,
+        members: Members,
+        member: Option<Client>,
+    ) -> Self {
+        Self {
+            placement,
+            question,
+            objects,
+            members,
+            member,
+        }
+    }
+
     /// The results, by the name of the cluster.
     pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
         let mut targets: Vec<_> = targets.into_iter().collect();

@@ -20,6 +20,7 @@ use windlass_plan::cluster::is_push;
 use crate::{Failure, api_failure};
 
 /// See the module.
+#[non_exhaustive]
 pub struct Members {
     hub: Client,
     /// Every member cluster, by name.
@@ -31,8 +32,11 @@ pub struct Members {
 
 /// How a client for a member may be used.
 #[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Use {
+    /// The client rejects writes.
     Read,
+    /// The client can also write.
     Write,
 }
 

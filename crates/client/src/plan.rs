@@ -28,7 +28,9 @@ use crate::{Failure, api_failure};
 /// The view model of a plan. The command prints it, and the dashboard draws it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct View {
+    /// The hub's decisions.
     #[serde(flatten)]
     pub preview: Preview,
     /// In place of the decisions, for a user who can't read the clusters.

@@ -29,26 +29,48 @@ const LONGEST_NAME: usize = 63;
 /// Characters that tell runs to one index apart.
 const SUFFIX: usize = 6;
 
-/// Which placement goes back, and how. What is not set has the default of [`Args`].
+/// Which placement goes back, and how.
+#[non_exhaustive]
 pub struct Request {
+    /// The placement, which must have strategy External.
     pub placement: ObjectKey,
+    /// Index of the resource snapshot. Default: the version that the clusters ran before.
     pub to: Option<u64>,
+    /// Name of the update strategy. Default: that of the newest run.
     pub strategy: Option<String>,
+    /// Applies the current overrides instead of the earlier ones.
     pub current_overrides: bool,
 }
 
-/// What a rollback takes.
-pub enum Plan {
-    /// This run already goes back to this index.
-    UnderWay(String, u64),
-    Create(Box<Rollback>),
+impl Request {
+    /// A rollback with all defaults.
+    pub fn new(placement: ObjectKey) -> Self {
+        Self {
+            placement,
+            to: None,
+            strategy: None,
+            current_overrides: false,
+        }
+    }
+}
+
+/// A run in progress that already does the rollback.
+#[non_exhaustive]
+pub struct UnderWay {
+    /// The run's name.
+    pub name: String,
+    /// The index that it goes back to.
+    pub index: u64,
 }
 
 /// A run to create.
+#[non_exhaustive]
 pub struct Rollback {
+    /// The new run.
     pub run: UpdateRun,
     /// The indexes that clusters have, in words.
     pub from: String,
+    /// The index that the clusters go back to.
     pub to: u64,
     /// Runs in progress that it takes over from.
     pub ends: Vec<String>,
@@ -58,8 +80,8 @@ pub struct Rollback {
     pub warning: Option<String>,
 }
 
-/// Finds out what a rollback takes. This only reads.
-pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
+/// Returns the run to create, or the one that already does the rollback. This only reads.
+pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, UnderWay>, Failure> {
     let key = &request.placement;
     let placement = read_placement(hub, key).await?;
     require_external(&placement)?;
@@ -85,7 +107,10 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
     let is_same =
         |run: &&UpdateRun| goes_to(run, index) && has_same_overrides(run, request, undoes);
     if let Some(same) = runs.iter().find(is_same) {
-        return Ok(Plan::UnderWay(same.name_any(), index));
+        return Ok(Err(UnderWay {
+            name: same.name_any(),
+            index,
+        }));
     }
     let strategy = strategy(request, &runs)?;
     require_strategy(hub, key, &strategy).await?;
@@ -109,14 +134,14 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Plan, Failure> {
     }
     let had: Vec<String> = running.iter().map(u64::to_string).collect();
     let under_way = runs.iter().filter(|run| is_under_way(run));
-    Ok(Plan::Create(Box::new(Rollback {
+    Ok(Ok(Rollback {
         run,
         from: had.join(", "),
         to: index,
         ends: under_way.map(ResourceExt::name_any).collect(),
         undoes: undoes.map(str::to_owned),
         warning,
-    })))
+    }))
 }
 
 /// The index that stays and the run to undo, if the last change was only one of overrides.

@@ -90,11 +90,12 @@ pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result
 }
 
 /// The result of an approval.
-pub enum Approved {
-    /// Somebody was faster.
-    Before,
-    /// By this user, if the API server records that.
-    By(Option<String>),
+#[non_exhaustive]
+pub struct Approved {
+    /// False if the request was already approved.
+    pub is_new: bool,
+    /// The user of a new approval, if the API server records it.
+    pub by: Option<String>,
 }
 
 /// Approves a request of a run. The condition's message names the `tool`.
@@ -122,7 +123,10 @@ pub async fn approve_request(
             .into());
         }
         let Some(patch) = approval(&live, tool, clock::now()) else {
-            return Ok(Approved::Before);
+            return Ok(Approved {
+                is_new: false,
+                by: None,
+            });
         };
         let patch = serde_json::from_value(patch)?;
         let kind = ApiResource::erase::<ApprovalRequest>(&Scope::of(&live));
@@ -131,7 +135,8 @@ pub async fn approve_request(
         match sent.await {
             Ok(answer) => {
                 let by = answer.data.pointer("/status/approvedBy");
-                return Ok(Approved::By(by.and_then(Value::as_str).map(str::to_owned)));
+                let by = by.and_then(Value::as_str).map(str::to_owned);
+                return Ok(Approved { is_new: true, by });
             }
             Err(ApiError::Conflict(_)) => {}
             Err(error) => return Err(api_failure("approving", &error)),

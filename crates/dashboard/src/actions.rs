@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_client::rollback::{self, Plan};
+use windlass_client::rollback;
 use windlass_client::{Failure, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
@@ -33,10 +33,7 @@ enum Write {
 /// Reads the run, and finds out what the action would do.
 pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Prepared, Failure> {
     let run = runs::read(hub, key).await?;
-    let state = |step| match step {
-        Step::To(state) => Ok(Write::State(state)),
-        Step::Nothing(why) => Err(why),
-    };
+    let state = |step: Step| step.into_state().map(Write::State);
     let (question, write) = match action {
         Action::Approve(request) => {
             let question = Question::approve(&run, &view::of(&run), &request);
@@ -52,21 +49,14 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
             )
         }
         Action::Rollback => {
-            let request = rollback::Request {
-                placement: placement_of_run(&run),
-                to: None,
-                strategy: None,
-                current_overrides: false,
-            };
-            match rollback::plan(hub, &request).await? {
-                Plan::Create(plan) => (
-                    Question::rollback(&run, &plan),
-                    Write::Create(Box::new(plan.run)),
-                ),
-                Plan::UnderWay(name, index) => {
-                    return Err(format!("{name} already rolls back to version {index}").into());
-                }
-            }
+            let request = rollback::Request::new(placement_of_run(&run));
+            let plan = rollback::plan(hub, &request).await?.map_err(|same| {
+                format!("{} already rolls back to version {}", same.name, same.index)
+            })?;
+            (
+                Question::rollback(&run, &plan),
+                Write::Create(Box::new(plan.run)),
+            )
         }
     };
     Ok(Prepared {

@@ -141,9 +141,10 @@ impl Delivery {
             .clone()
             .filter(|_| lag(&self.binding) == 0);
         let last_report = || reported(name.clone(), status.clone().unwrap_or_default(), "");
-        let from_status = |why: String| Compared {
-            error: Some(why),
-            ..last_report()
+        let from_status = |why: String| {
+            let mut compared = last_report();
+            compared.error = Some(why);
+            compared
         };
         let cluster = match &self.cluster {
             Ok(cluster) => cluster,
@@ -162,25 +163,25 @@ impl Delivery {
             Ok(member) => member,
             Err(why) => return Ok(Answer::Complete(from_status(why))),
         };
-        let comparison = Comparison {
-            placement: &self.placement,
-            question: Question::Differences,
-            objects: Objects::Listed,
+        let comparison = Comparison::new(
+            &self.placement,
+            Question::Differences,
+            Objects::Listed,
             members,
-            member: Some(member),
-        };
+            Some(member),
+        );
         let target = Target {
             manifests: Ok(Arc::new([manifest])),
             status: None,
         };
-        let compared = comparison.one(name.clone(), target).await;
+        let mut compared = comparison.one(name.clone(), target).await;
         Ok(match compared.error {
             Some(why) => Answer::Failed(from_status(why)),
             // The cluster may have refused to show this object.
-            None => Answer::Complete(Compared {
-                reported: last_report().reported,
-                ..compared
-            }),
+            None => {
+                compared.reported = last_report().reported;
+                Answer::Complete(compared)
+            }
         })
     }
 }

@@ -17,6 +17,7 @@ use crate::timeouts::{Ends, Running};
 
 /// An object, and how it stands.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Summary {
     kind: String,
     key: ObjectKey,
@@ -72,7 +73,7 @@ impl Summary {
     }
 
     /// The same, of one whose deadline is known from elsewhere.
-    pub fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
+    pub(crate) fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
         let text = |pointer: &str| {
             let found = object.pointer(pointer).and_then(Value::as_str);
             found.filter(|text| !text.is_empty()).map(str::to_owned)
@@ -139,7 +140,7 @@ impl Summary {
     }
 
     /// How long it has been waited for, and when that times out, for cells of a table.
-    pub fn cells(&self, now: Timestamp) -> [String; 2] {
+    pub(crate) fn cells(&self, now: Timestamp) -> [String; 2] {
         match &self.clock {
             Some(clock) => [clock.waiting(now), clock.times_out(now)],
             None => ["-", "-"].map(str::to_owned),
@@ -206,28 +207,29 @@ fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
 /// The output for programs.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct View<'a> {
-    pub kind: &'a str,
+    pub(crate) kind: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub namespace: Option<&'a str>,
-    pub name: &'a str,
-    pub health: &'a str,
+    pub(crate) namespace: Option<&'a str>,
+    pub(crate) name: &'a str,
+    pub(crate) health: &'a str,
     /// Null when it is Current.
-    pub why: Option<String>,
+    pub(crate) why: Option<String>,
     /// Null when it has no word for it.
-    pub state: Option<&'a str>,
+    pub(crate) state: Option<&'a str>,
     #[serde(flatten)]
-    pub ready: Option<ConditionView<'a>>,
+    pub(crate) ready: Option<ConditionView<'a>>,
     /// Null while nothing is waited for.
     pub processing_since: Option<Time>,
-    pub processing_digest: Option<&'a str>,
+    pub(crate) processing_digest: Option<&'a str>,
     /// Null also when it never times out.
     pub processing_deadline: Option<Time>,
 }
 
 /// The Ready condition, in the same format as a placement's conditions.
 #[derive(Serialize)]
-pub struct ConditionView<'a> {
+pub(crate) struct ConditionView<'a> {
     pub condition: &'static str,
     pub status: &'a str,
     pub reason: &'a str,

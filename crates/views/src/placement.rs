@@ -264,7 +264,7 @@ pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&C
 
 /// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
 /// the hub's summary.
-pub fn headline(placement: &Placement) -> (String, Option<&Condition>) {
+pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
     let Some((readiness, ready)) = unfinished(placement) else {
         let shown = of_placement(placement);
         let is_done = shown.is_some_and(|shown| shown.status == "True")
@@ -287,7 +287,7 @@ pub fn headline(placement: &Placement) -> (String, Option<&Condition>) {
 }
 
 /// The condition Ready if it is False, unless it only repeats a problem of scheduling.
-pub fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
+pub(crate) fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
     let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
     let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
@@ -335,7 +335,7 @@ fn available(placement: &Placement) -> String {
 
 /// How many clusters have everything available, and how many are selected. This includes the clusters that a large
 /// status omits.
-pub fn counts(placement: &Placement) -> (usize, usize) {
+pub(crate) fn counts(placement: &Placement) -> (usize, usize) {
     let selected = selected(placement);
     let holds = |entry: &&&PerClusterPlacementStatus| {
         let mut conditions = entry.conditions.iter().flatten();
@@ -379,7 +379,7 @@ fn summary_condition(
 }
 
 /// Type and status of the condition that tells how something stands.
-pub fn state(shown: Option<&Condition>) -> String {
+pub(crate) fn state(shown: Option<&Condition>) -> String {
     match shown {
         None => "Pending".to_owned(),
         Some(condition) if condition.status == "True" => condition.type_.clone(),
@@ -388,7 +388,7 @@ pub fn state(shown: Option<&Condition>) -> String {
 }
 
 /// Its reason.
-pub fn reason(shown: Option<&Condition>) -> &str {
+pub(crate) fn reason(shown: Option<&Condition>) -> &str {
     shown.map_or("-", |condition| &condition.reason)
 }
 

@@ -14,16 +14,19 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, names};
 
 /// The short name and the kind in each scope.
 #[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Kinds {
     cluster: (&'static str, &'static str),
     namespaced: (&'static str, &'static str),
 }
 
+/// The kinds of placements.
 pub const PLACEMENTS: Kinds = Kinds {
     cluster: ("crp", "ClusterResourcePlacement"),
     namespaced: ("rp", "ResourcePlacement"),
 };
 
+/// The kinds of update runs.
 pub const RUNS: Kinds = Kinds {
     cluster: ("csur", "ClusterStagedUpdateRun"),
     namespaced: ("sur", "StagedUpdateRun"),
@@ -55,15 +58,19 @@ impl Kinds {
 
 /// What a word says about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Reference {
     kinds: &'static Kinds,
     /// None if the word has no kind.
     pub scope: Option<Scope>,
+    /// None if the word has no namespace.
     pub namespace: Option<String>,
+    /// The object's name.
     pub name: String,
 }
 
 impl Reference {
+    /// Parses a word. The error lists the valid forms.
     pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Self, String> {
         let invalid = || {
             let (cluster, namespaced) = (kinds.cluster.0, kinds.namespaced.0);
@@ -205,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_a_usage_error() {
+    fn error_explains_the_invalid_name() {
         for (word, chosen, expected) in [
             ("rp/app", "", "add -n NAMESPACE"),
             (

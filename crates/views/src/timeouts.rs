@@ -17,17 +17,19 @@ use crate::table;
 
 /// A clock that runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Running {
     /// Since when.
-    pub since: Timestamp,
+    pub(crate) since: Timestamp,
     /// Digest of what it is about.
-    pub digest: Option<String>,
+    pub(crate) digest: Option<String>,
     /// When it ends.
-    pub ends: Ends,
+    pub(crate) ends: Ends,
 }
 
 /// When a clock ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Ends {
     /// Then, or it did.
     At(Timestamp),
@@ -37,14 +39,33 @@ pub enum Ends {
     NotWhileSilent,
 }
 
+impl Ends {
+    /// The time of the timeout, if there is one.
+    pub const fn deadline(self) -> Option<Timestamp> {
+        match self {
+            Self::At(at) => Some(at),
+            Self::Never | Self::NotWhileSilent => None,
+        }
+    }
+
+    /// The text before the deadline, or in its place.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::At(_) => "timeout ",
+            Self::Never => "no timeout",
+            Self::NotWhileSilent => "timeout paused",
+        }
+    }
+}
+
 impl Running {
     /// How long it has been running.
-    pub fn waiting(&self, now: Timestamp) -> String {
+    pub(crate) fn waiting(&self, now: Timestamp) -> String {
         table::age(self.since, now)
     }
 
     /// When it times out, for a cell of a table.
-    pub fn times_out(&self, now: Timestamp) -> String {
+    pub(crate) fn times_out(&self, now: Timestamp) -> String {
         match self.ends {
             Ends::At(at) if at > now => format!("in {}", table::age(now, at)),
             Ends::At(at) => format!("{} ago", table::age(at, now)),
@@ -54,11 +75,8 @@ impl Running {
     }
 
     /// When it times out, if that is a moment.
-    pub const fn deadline(&self) -> Option<Timestamp> {
-        match self.ends {
-            Ends::At(at) => Some(at),
-            Ends::Never | Ends::NotWhileSilent => None,
-        }
+    pub(crate) const fn deadline(&self) -> Option<Timestamp> {
+        self.ends.deadline()
     }
 }
 

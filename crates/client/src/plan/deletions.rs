@@ -11,7 +11,7 @@ use super::text::names;
 pub const DATA: &str = "holds data";
 
 /// The section of the plan; empty if no object is affected. `all` names every cluster.
-pub fn text(deletions: &[Deletion], all: bool) -> String {
+pub(crate) fn text(deletions: &[Deletion], all: bool) -> String {
     if deletions.is_empty() {
         return String::new();
     }

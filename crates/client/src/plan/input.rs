@@ -11,16 +11,22 @@ use crate::Failure;
 use crate::objects::existing;
 
 /// The input of a plan.
+#[non_exhaustive]
 pub struct Input {
     /// The placement that the plan is about.
-    pub subject: Wanted,
+    pub(crate) subject: Wanted,
     /// The other placements in the manifest. They may take over its objects.
-    pub others: Vec<Wanted>,
+    pub(crate) others: Vec<Wanted>,
     /// The plan is about the deletion of the subject.
-    pub deletes: bool,
+    pub(crate) deletes: bool,
 }
 
 impl Input {
+    /// The placement that the plan is about.
+    pub fn key(&self) -> &ObjectKey {
+        &self.subject.key
+    }
+
     /// A change of the named placement. Without a name, it is the only one in the manifests, or the only one of them
     /// that exists: a new placement deletes nothing. `usual` is the namespace of a ResourcePlacement that names none.
     pub async fn change(

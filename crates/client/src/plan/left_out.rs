@@ -12,6 +12,7 @@ const SHOWN: usize = 20;
 
 /// An object or a field that is left out.
 #[derive(Serialize)]
+#[non_exhaustive]
 pub struct Row {
     group: String,
     version: String,

@@ -19,7 +19,7 @@ const MOST: usize = 100;
 pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
 /// Which placement is meant.
-pub struct Wanted {
+pub(crate) struct Wanted {
     /// Its key.
     pub key: ObjectKey,
     /// Its manifest, if one was given.
@@ -27,7 +27,7 @@ pub struct Wanted {
 }
 
 /// The placement as it would be.
-pub struct Made {
+pub(crate) struct Made {
     /// It, with its defaults.
     pub placement: Placement,
     /// What was passed over.
@@ -65,7 +65,7 @@ fn is_placement(value: &Value) -> bool {
 }
 
 /// Finds out which placement is meant; `usual` is the namespace of a ResourcePlacement that names none.
-pub fn named(
+pub(crate) fn named(
     manifest: Option<Value>,
     name: Option<&str>,
     namespace: Option<&str>,
@@ -109,7 +109,11 @@ pub fn named(
 
 /// Makes the placement: the manifest, or the existing one; with the changes; as the API server would store
 /// it. What it would refuse is an error.
-pub fn make(wanted: Wanted, existing: Option<&Placement>, set: &[String]) -> Result<Made, Failure> {
+pub(crate) fn make(
+    wanted: Wanted,
+    existing: Option<&Placement>,
+    set: &[String],
+) -> Result<Made, Failure> {
     let key = wanted.key;
     let kind = Placement::default().within(&key.namespace).kind_text();
     let mut manifest = match (wanted.manifest, existing) {

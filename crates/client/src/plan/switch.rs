@@ -64,13 +64,8 @@ pub async fn read(hub: &Client, state: &HubState) -> Result<Vec<Switch>, Failure
         return Ok(Vec::new());
     }
     let targets = preview::targets(state).map_err(ToString::to_string)?;
-    let comparison = Comparison {
-        placement,
-        question: Question::Delivery,
-        objects: Objects::All,
-        members: Members::new(hub, state.picture.clusters.clone())?,
-        member: None,
-    };
+    let members = Members::new(hub, state.picture.clusters.clone())?;
+    let comparison = Comparison::new(placement, Question::Delivery, Objects::All, members, None);
     Ok(comparison.all(targets).map(of_cluster).collect().await)
 }
 

@@ -19,7 +19,7 @@ const UNPICKED: usize = 20;
 const NAMED: usize = 8;
 
 /// All of it.
-pub fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
+pub(crate) fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     let exists = if preview.deleting.is_some() {
         "is being deleted"
     } else if preview.exists {
@@ -39,7 +39,11 @@ pub fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
 }
 
 /// The start of the plan for a deletion that nobody has requested yet.
-pub fn of_deletion(preview: &Preview, warnings: &[String], deletions: &[Deletion]) -> String {
+pub(crate) fn of_deletion(
+    preview: &Preview,
+    warnings: &[String],
+    deletions: &[Deletion],
+) -> String {
     let text = heading(preview, "would be deleted", warnings);
     match deletions.is_empty() && warnings.is_empty() {
         true => text + "no object is deleted on any cluster\n",
@@ -274,6 +278,7 @@ pub fn of_step(step: &[Change]) -> String {
     parts.collect::<Vec<_>>().join("; ")
 }
 
+/// The first few names, and the number of the others.
 pub fn names(names: &[String]) -> String {
     text::some_of(names, NAMED)
 }

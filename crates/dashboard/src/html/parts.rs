@@ -24,16 +24,6 @@ impl Render for Route {
     }
 }
 
-const fn class(tone: Tone) -> &'static str {
-    match tone {
-        Tone::Bad => "bad",
-        Tone::Unknown => "unknown",
-        Tone::Busy => "busy",
-        Tone::Waiting => "waiting",
-        Tone::Good => "good",
-    }
-}
-
 impl Render for Badge {
     fn render(&self) -> Markup {
         toned(self.0, self.1)
@@ -42,7 +32,7 @@ impl Render for Badge {
 
 /// Text after the shape of a tone.
 pub fn toned(tone: Tone, text: impl Render) -> Markup {
-    html! { span class={ "s " (class(tone)) } { (text) } }
+    html! { span class={ "s " (tone.as_str()) } { (text) } }
 }
 
 pub fn brief(message: &str) -> String {
@@ -148,7 +138,7 @@ pub fn state_bar(states: &BTreeMap<State, usize>) -> Markup {
     let parts = states
         .iter()
         .rev()
-        .map(|(state, count)| (class(state.badge().0).to_owned(), *count));
+        .map(|(state, count)| (state.badge().0.as_str().to_owned(), *count));
     html! {
         (bar(&parts.collect::<Vec<_>>()))
         div.legend {

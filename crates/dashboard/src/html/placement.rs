@@ -7,7 +7,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_views::run::view::View;
-use windlass_views::timeouts::Ends;
+
 use windlass_views::tone::Tone;
 
 use super::Content;
@@ -130,12 +130,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
         small {
             @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }
             (time(since.map(|since| since.0)))
-            @match clock.and_then(|clock| clock.ends) {
-                Some(Ends::At(at)) => { ", timeout " (time(Some(at))) },
-                Some(Ends::Never) => ", no timeout",
-                Some(Ends::NotWhileSilent) => ", timeout paused",
-                None => {},
-            }
+            @if let Some(ends) = clock.and_then(|clock| clock.ends) { ", " (ends.label()) (time(ends.deadline())) }
         }
     }
 }

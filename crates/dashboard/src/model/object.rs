@@ -267,12 +267,8 @@ mod tests {
             (wrapper(&[secret("hunter2")], 7), "Some(\"7\")"),
         ] {
             let fields = between(&manifest.id, &manifest.object, &member).listed;
-            let compared = Compared {
-                cluster: "east".into(),
-                objects: Vec::new(),
-                reported: vec![(manifest.id.clone(), fields)],
-                error: None,
-            };
+            let mut compared = Compared::new("east".into());
+            compared.reported = vec![(manifest.id.clone(), fields)];
             let shown = format!("{:?}", one(&manifest, &Binding::default(), compared).actual);
             assert!(
                 shown.contains(expected) && !shown.contains("hunter"),
@@ -305,12 +301,8 @@ mod tests {
             (vec![], "redacted"),
         ] {
             let reported = vec![(manifest.id.clone(), vec![field.clone()])];
-            let compared = Compared {
-                cluster: "east".into(),
-                objects,
-                reported,
-                error: None,
-            };
+            let mut compared = Compared::new("east".into());
+            (compared.objects, compared.reported) = (objects, reported);
             let object = one(&manifest, &Binding::default(), compared);
             let all = format!("{} {:?}", object.desired, object.actual);
             assert!(all.contains(expected) && !all.contains("hunter"), "{all}");

@@ -13,8 +13,7 @@ use windlass_status::digest::Digest;
 use windlass_views::run::state::{ClusterState, Phase, StageState, TaskState};
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
-use windlass_views::run::{has_ended, is_under_way, text};
-use windlass_views::tone::Tone;
+use windlass_views::run::{has_ended, is_under_way};
 
 use super::Badge;
 use crate::route::Action;
@@ -124,46 +123,20 @@ const fn resume_word(view: &View) -> &'static str {
 }
 
 pub const fn phase(phase: Phase) -> Badge {
-    use Phase::*;
-    let tone = match phase {
-        Succeeded => Tone::Good,
-        InitializationFailed | Stuck | Failed | RolledBack | RollbackFailed => Tone::Bad,
-        Initializing | Starting | Running | Stopping | RollingBack | Deleting => Tone::Busy,
-        Pending | Initialized | Waiting | Stopped | Superseded => Tone::Waiting,
-    };
-    Badge(tone, phase.text())
+    Badge(phase.tone(), phase.text())
 }
 
 pub const fn stage(state: StageState) -> Badge {
-    let tone = match state {
-        StageState::Done | StageState::Empty => Tone::Good,
-        StageState::Failed => Tone::Bad,
-        StageState::Updating | StageState::Stopping => Tone::Busy,
-        StageState::Pending | StageState::Waiting | StageState::Stopped => Tone::Waiting,
-    };
-    Badge(tone, text::state(state))
+    Badge(state.tone(), state.text())
 }
 
 pub const fn cluster(state: ClusterState) -> Badge {
-    let tone = match state {
-        ClusterState::Updated | ClusterState::Removed | ClusterState::Back => Tone::Good,
-        ClusterState::Failed => Tone::Bad,
-        ClusterState::Updating | ClusterState::Removing | ClusterState::GoingBack => Tone::Busy,
-        ClusterState::Pending => Tone::Waiting,
-        ClusterState::Skipped => Tone::Unknown,
-    };
-    Badge(tone, state.text())
+    Badge(state.tone(), state.text())
 }
 
 pub const fn task(type_: TaskType, state: TaskState) -> Badge {
-    match (type_, state) {
-        (TaskType::Approval, TaskState::Pending) => Badge(Tone::Waiting, "Approval"),
-        (TaskType::Approval, TaskState::Waiting) => Badge(Tone::Busy, "Waits for approval"),
-        (TaskType::Approval, TaskState::Done) => Badge(Tone::Good, "Approved"),
-        (TaskType::TimedWait, TaskState::Pending) => Badge(Tone::Waiting, "Wait"),
-        (TaskType::TimedWait, TaskState::Waiting) => Badge(Tone::Busy, "Waits"),
-        (TaskType::TimedWait, TaskState::Done) => Badge(Tone::Good, "Waited"),
-    }
+    let (tone, text) = state.label(type_);
+    Badge(tone, text)
 }
 
 /// What a user confirms.

@@ -12,7 +12,11 @@ use crate::placement;
 use crate::table::line;
 
 /// Why a cluster is not done with a version of a placement, as far as the placement's status says.
-pub fn why_unfinished(placement: &Placement, cluster: &str, index: Option<&str>) -> Option<String> {
+pub(crate) fn why_unfinished(
+    placement: &Placement,
+    cluster: &str,
+    index: Option<&str>,
+) -> Option<String> {
     let mut entries = placement::entries(placement).iter();
     let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
     let reported =

@@ -16,30 +16,37 @@ use crate::timeouts::{Clocks, Ends, Running};
 /// A placement.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct View<'a> {
-    pub placement: &'a str,
+    pub(crate) placement: &'a str,
     /// Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub namespace: Option<&'a str>,
+    pub(crate) namespace: Option<&'a str>,
     /// Index of the snapshot that it is at; null while clusters disagree.
     pub index: Option<&'a str>,
     /// Whether that is available, or reported on, everywhere, and reflects the placement as it is.
     pub complete: bool,
-    pub available_clusters: usize,
-    pub selected_clusters: usize,
+    pub(crate) available_clusters: usize,
+    pub(crate) selected_clusters: usize,
+    /// The condition that summarizes the placement.
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
     /// The condition Ready while the rollout is unfinished: what blocks it, and how far it is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollout: Option<ConditionView<'a>>,
+    /// The clusters, by name.
     pub clusters: Vec<Cluster<'a>>,
 }
 
+/// The placement on one cluster.
 #[derive(Serialize)]
+#[non_exhaustive]
 pub struct Cluster<'a> {
     /// Null for a slot that found none.
     pub cluster: Option<&'a str>,
+    /// Index of the snapshot that the cluster has.
     pub index: Option<&'a str>,
+    /// The condition that summarizes the cluster.
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
     /// If present, the other fields are the cluster's last report.
@@ -54,6 +61,7 @@ pub struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
+    /// Builds the view.
     pub fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
         let cluster = entry.cluster_name.as_deref();
         Self {
@@ -70,10 +78,11 @@ impl<'a> Cluster<'a> {
 /// The processing clock of a cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct Clock<'a> {
     /// Null while nothing is waited for.
     pub processing_since: Option<Time>,
-    pub processing_digest: Option<&'a str>,
+    pub(crate) processing_digest: Option<&'a str>,
     /// Null also when it does not time out, or not while the cluster does not answer.
     pub processing_deadline: Option<Time>,
     /// Also says why there is no deadline.
@@ -94,15 +103,22 @@ impl<'a> Clock<'a> {
 
 /// The condition that summarizes a status.
 #[derive(Serialize)]
+#[non_exhaustive]
 pub struct ConditionView<'a> {
+    /// The condition's type.
     pub condition: &'a str,
+    /// `True`, `False` or `Unknown`.
     pub status: &'a str,
+    /// The cause, in one CamelCase word.
     pub reason: &'a str,
+    /// The details.
     pub message: &'a str,
+    /// When the status last changed.
     pub since: &'a Time,
 }
 
 impl<'a> ConditionView<'a> {
+    /// Builds the view.
     pub fn of(condition: &'a Condition) -> Self {
         Self {
             condition: &condition.type_,

@@ -1,30 +1,75 @@
 //! The states of a run, a stage, a task and a cluster.
 
 use serde::Serialize;
+use windlass_api::run::TaskType;
+
+use crate::tone::Tone;
 
 /// How a run stands, in a word or two.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Phase {
+    /// The hub has not seen the run yet.
     Pending,
+    /// The hub is assigning clusters to stages.
     Initializing,
+    /// The run ended before it changed a cluster.
     InitializationFailed,
+    /// The run waits for a user to start it.
     Initialized,
+    /// A user has started or resumed the run, and the hub has not reacted yet.
     Starting,
+    /// A stage is updating clusters.
     Running,
+    /// A stage waits for a task.
     Waiting,
+    /// A cluster takes too long.
     Stuck,
+    /// The run waits for the clusters in progress, and starts no more.
     Stopping,
+    /// A user has stopped the run, and can resume it.
     Stopped,
+    /// The run is undoing its changes.
     RollingBack,
+    /// All stages are done.
     Succeeded,
+    /// The run ended with a failure.
     Failed,
+    /// Another run has taken over.
     Superseded,
+    /// The run failed, and has undone its changes.
     RolledBack,
+    /// The run failed, and could not undo its changes.
     RollbackFailed,
+    /// The run is being deleted before its end.
     Deleting,
 }
 
 impl Phase {
+    /// How good or bad the state is.
+    pub const fn tone(self) -> Tone {
+        match self {
+            Self::Succeeded => Tone::Good,
+            Self::InitializationFailed
+            | Self::Stuck
+            | Self::Failed
+            | Self::RolledBack
+            | Self::RollbackFailed => Tone::Bad,
+            Self::Initializing
+            | Self::Starting
+            | Self::Running
+            | Self::Stopping
+            | Self::RollingBack
+            | Self::Deleting => Tone::Busy,
+            Self::Pending
+            | Self::Initialized
+            | Self::Waiting
+            | Self::Stopped
+            | Self::Superseded => Tone::Waiting,
+        }
+    }
+
+    /// The state in words.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Pending => "Pending",
@@ -48,41 +93,116 @@ impl Phase {
     }
 }
 
+/// The state of a stage.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum StageState {
+    /// The run has not reached the stage.
     Pending,
+    /// The stage is updating its clusters.
     Updating,
+    /// The stage waits for a task.
     Waiting,
+    /// The stage waits for the clusters in progress.
     Stopping,
+    /// The run was stopped in this stage.
     Stopped,
+    /// The stage has succeeded.
     Done,
+    /// The stage was skipped, because it has no clusters.
     Empty,
+    /// The stage ended with a failure.
     Failed,
 }
 
+impl StageState {
+    /// How good or bad the state is.
+    pub const fn tone(self) -> Tone {
+        match self {
+            Self::Done | Self::Empty => Tone::Good,
+            Self::Failed => Tone::Bad,
+            Self::Updating | Self::Stopping => Tone::Busy,
+            Self::Pending | Self::Waiting | Self::Stopped => Tone::Waiting,
+        }
+    }
+
+    /// The state in words.
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::Pending => "Pending",
+            Self::Updating => "Updating",
+            Self::Waiting => "Waiting",
+            Self::Stopping => "Stopping",
+            Self::Stopped => "Stopped",
+            Self::Done => "Done",
+            Self::Empty => "Empty",
+            Self::Failed => "Failed",
+        }
+    }
+}
+
+/// The state of an approval or a timed wait.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum TaskState {
     /// It is not its turn.
     Pending,
     /// It is waited for.
     Waiting,
+    /// It was approved, or its time has passed.
     Done,
 }
 
+impl TaskState {
+    /// The tone and the text for a task of this type.
+    pub const fn label(self, type_: TaskType) -> (Tone, &'static str) {
+        match (type_, self) {
+            (TaskType::Approval, Self::Pending) => (Tone::Waiting, "Approval"),
+            (TaskType::Approval, Self::Waiting) => (Tone::Busy, "Waits for approval"),
+            (TaskType::Approval, Self::Done) => (Tone::Good, "Approved"),
+            (TaskType::TimedWait, Self::Pending) => (Tone::Waiting, "Wait"),
+            (TaskType::TimedWait, Self::Waiting) => (Tone::Busy, "Waits"),
+            (TaskType::TimedWait, Self::Done) => (Tone::Good, "Waited"),
+        }
+    }
+}
+
+/// The state of a cluster in a stage.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ClusterState {
+    /// The run has not reached the cluster.
     Pending,
+    /// The cluster is getting the new version.
     Updating,
+    /// The cluster has the new version.
     Updated,
+    /// The placement is being removed from the cluster.
     Removing,
+    /// The placement was removed from the cluster.
     Removed,
+    /// The cluster is getting its earlier version.
     GoingBack,
+    /// The cluster has its earlier version again.
     Back,
+    /// The run left the cluster out.
     Skipped,
+    /// The change failed on the cluster.
     Failed,
 }
 
 impl ClusterState {
+    /// How good or bad the state is.
+    pub const fn tone(self) -> Tone {
+        match self {
+            Self::Updated | Self::Removed | Self::Back => Tone::Good,
+            Self::Failed => Tone::Bad,
+            Self::Updating | Self::Removing | Self::GoingBack => Tone::Busy,
+            Self::Pending => Tone::Waiting,
+            Self::Skipped => Tone::Unknown,
+        }
+    }
+
     /// Where it comes in a list that has no room for all: what is wrong, what goes on, what is to come, what
     /// is done.
     pub const fn rank(self) -> u8 {
@@ -95,6 +215,7 @@ impl ClusterState {
         }
     }
 
+    /// The state in words.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Pending => "Pending",

@@ -8,11 +8,22 @@ use super::view::{self, View};
 use crate::table::line;
 
 /// What a command has to do.
+#[non_exhaustive]
 pub enum Step {
     /// Nothing: what is said is why.
     Nothing(String),
     /// The state changes to this.
     To(RunState),
+}
+
+impl Step {
+    /// The state to set, or why the run needs no change.
+    pub fn into_state(self) -> Result<RunState, String> {
+        match self {
+            Self::To(state) => Ok(state),
+            Self::Nothing(why) => Err(why),
+        }
+    }
 }
 
 /// What it takes to stop a run.
@@ -50,6 +61,7 @@ pub fn resuming(run: &UpdateRun) -> Result<Step, String> {
     })
 }
 
+/// The error for a run that has ended; `so` is the consequence.
 pub fn over(view: &View, so: &str) -> String {
     let message = match view.message.as_str() {
         "" => String::new(),

@@ -10,7 +10,7 @@ use windlass_api::scoped::{Scope, UpdateRun};
 use windlass_api::{ObjectKey, Time, text};
 use windlass_status::duration;
 
-use super::state::{ClusterState, Phase, StageState, TaskState};
+use super::state::{ClusterState, Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::naming::fleet_name;
 use crate::table::{age, cells, line, table};
@@ -176,7 +176,7 @@ fn stages(stages: &[Stage], now: Timestamp) -> String {
     for stage in stages {
         rows.push(cells([
             &stage.name,
-            state(stage.state),
+            stage.state.text(),
             &format!("{}/{}", stage.counts.done, stage.counts.total),
             &stage.counts.failed.to_string(),
             &stage.counts.skipped.to_string(),
@@ -184,20 +184,6 @@ fn stages(stages: &[Stage], now: Timestamp) -> String {
         ]));
     }
     table(&rows)
-}
-
-/// The word for the state of a stage.
-pub const fn state(state: StageState) -> &'static str {
-    match state {
-        StageState::Pending => "Pending",
-        StageState::Updating => "Updating",
-        StageState::Waiting => "Waiting",
-        StageState::Stopping => "Stopping",
-        StageState::Stopped => "Stopped",
-        StageState::Done => "Done",
-        StageState::Empty => "Empty",
-        StageState::Failed => "Failed",
-    }
 }
 
 fn tasks(run: &View, flags: &Flags, now: Timestamp) -> String {

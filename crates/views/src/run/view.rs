@@ -18,26 +18,35 @@ type List = Option<Vec<Condition>>;
 /// A run.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct View {
+    /// The run's name.
     pub run: String,
     /// Absent for a ClusterStagedUpdateRun.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
+    /// Name of the placement that it updates.
     pub placement: String,
+    /// Name of its update strategy.
     pub strategy: String,
     /// Index of the snapshot that it brings; null while that is not known.
     pub index: Option<String>,
+    /// The state of the whole run.
     pub state: Phase,
     /// Whether it has ended.
     pub ended: bool,
+    /// The message of the condition that decides the state.
     pub message: String,
     /// Since when it is in that state.
     pub since: Option<Time>,
     /// How many stages are done or begun, of how many.
     pub stage: usize,
+    /// The number of stages, without the removal.
     pub stages_total: usize,
+    /// The clusters of all stages, without the removal.
     #[serde(flatten)]
     pub counts: Counts,
+    /// The stages in their order, and then the removal, if it has clusters.
     pub stages: Vec<Stage>,
     /// Clusters that wait for the next run.
     pub joined_clusters: Vec<String>,
@@ -47,13 +56,16 @@ pub struct View {
 
 /// How many clusters there are, and what became of them.
 #[derive(Serialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Counts {
+    /// Clusters that were changed successfully.
     #[serde(rename = "doneClusters")]
     pub done: usize,
     #[serde(rename = "failedClusters")]
-    pub failed: usize,
+    pub(crate) failed: usize,
     #[serde(rename = "skippedClusters")]
-    pub skipped: usize,
+    pub(crate) skipped: usize,
+    /// All clusters, including those that wait.
     #[serde(rename = "totalClusters")]
     pub total: usize,
 }
@@ -66,26 +78,36 @@ enum Way {
     Back,
 }
 
+/// A stage of a run or of its rollback.
 #[derive(Serialize)]
+#[non_exhaustive]
 pub struct Stage {
+    /// The name from the strategy, or `(removal)`.
     pub name: String,
+    /// The state of the whole stage.
     pub state: StageState,
-    pub since: Option<Time>,
-    pub message: String,
+    pub(crate) since: Option<Time>,
+    pub(crate) message: String,
+    /// Its clusters, by result.
     #[serde(flatten)]
     pub counts: Counts,
+    /// The tasks before the stage, and then those after it.
     pub tasks: Vec<Task>,
+    /// Its clusters, in the order of the status.
     pub clusters: Vec<Cluster>,
 }
 
 /// A gate of a stage.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct Task {
     /// `before` or `after`.
     pub when: &'static str,
+    /// An approval or a timed wait.
     #[serde(rename = "type")]
     pub type_: TaskType,
+    /// Whether the run waits for it.
     pub state: TaskState,
     /// Name of the request, of an approval.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -96,15 +118,21 @@ pub struct Task {
     /// How long is waited, of a wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_time: Option<String>,
+    /// Empty until the task is done.
     pub message: String,
 }
 
+/// A cluster in a stage.
 #[derive(Serialize)]
+#[non_exhaustive]
 pub struct Cluster {
+    /// Name of the MemberCluster.
     pub name: String,
+    /// How far its change is.
     pub state: ClusterState,
-    pub since: Option<Time>,
-    pub reason: String,
+    pub(crate) since: Option<Time>,
+    pub(crate) reason: String,
+    /// The message of the condition that decides the state.
     pub message: String,
 }
 
@@ -193,7 +221,7 @@ fn is_reason(condition: &Condition, reason: RunReason) -> bool {
 }
 
 /// Whether a run has ended, well or not.
-pub fn has_ended(status: &UpdateRunStatus) -> bool {
+pub(crate) fn has_ended(status: &UpdateRunStatus) -> bool {
     let list = &status.conditions;
     status_of(list, RunCondition::Initialized) == Some(Status::False)
         || matches!(

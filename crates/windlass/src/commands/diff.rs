@@ -101,17 +101,18 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
         }
         None => None,
     };
-    let comparison = Comparison {
-        placement: &state.picture.placement,
-        question: Question::Differences,
-        objects: Objects::All,
-        members: Members::new(&hub, state.picture.clusters.clone())?,
+    let has_own_client = member.is_some();
+    let comparison = Comparison::new(
+        &state.picture.placement,
+        Question::Differences,
+        Objects::All,
+        Members::new(&hub, state.picture.clusters.clone())?,
         member,
-    };
+    );
     let Some(refusal) = &visible.refusal else {
         return print(comparison.all(targets).boxed()).await;
     };
-    if comparison.member.is_some() && !tenant::may_be_overridden(state) {
+    if has_own_client && !tenant::may_be_overridden(state) {
         return print(comparison.all(targets).boxed()).await;
     }
     eprintln!(

@@ -126,7 +126,7 @@ async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Fail
         true => Input::deletion(manifests, which, usual)?,
         false => Input::change(&client, manifests, which, usual).await?,
     };
-    let key = &input.subject.key;
+    let key = input.key();
     if named.is_some_and(|named| !named.matches(key)) {
         return Err(format!(
             "the manifest is for {}, which has another kind",

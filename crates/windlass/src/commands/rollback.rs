@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_client::Failure;
-use windlass_client::rollback::{Plan, Request, Rollback, create, plan};
+use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan};
 use windlass_views::reference::PLACEMENTS;
 
 use crate::flags::namespace::At;
@@ -32,12 +32,9 @@ pub struct Args {
 pub async fn run(mut args: Args) -> Result<(), Failure> {
     let placement = args.at.enter(&args.placement, &PLACEMENTS)?;
     let hub = args.at.hub(FIELD_MANAGER).await?;
-    let request = Request {
-        placement,
-        to: args.to,
-        strategy: args.strategy,
-        current_overrides: args.current_overrides,
-    };
+    let mut request = Request::new(placement);
+    (request.to, request.strategy) = (args.to, args.strategy);
+    request.current_overrides = args.current_overrides;
     let flags = args.at.flags();
     let follow = |name: &str| format!("To follow it: windlass run watch {name}{flags}");
     let Rollback {
@@ -47,9 +44,10 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         ends,
         undoes,
         warning,
+        ..
     } = match plan(&hub, &request).await? {
-        Plan::Create(rollback) => *rollback,
-        Plan::UnderWay(name, index) => {
+        Ok(rollback) => rollback,
+        Err(UnderWay { name, index, .. }) => {
             print_line(&format!(
                 "{name} already goes back to index {index}\n{}",
                 follow(&name)

@@ -31,3 +31,13 @@ pub fn key(
     let key = reference.resolve(chosen, is_default, || connection.namespace());
     key.map_err(|why| Exit::usage(&why))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invalid_name_is_a_usage_error() {
+        assert_eq!(parse("a/b/c", &PLACEMENTS).unwrap_err().code, 2);
+    }
+}

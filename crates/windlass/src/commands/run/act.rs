@@ -2,10 +2,10 @@
 
 use windlass_api::run::{RunState, TaskType};
 use windlass_client::Failure;
-use windlass_client::runs::{Approved, approve_request, others, set_state};
+use windlass_client::runs::{approve_request, others, set_state};
 use windlass_views::naming::run_text;
 use windlass_views::run::state::{Phase, TaskState};
-use windlass_views::run::step::{Step, over, resuming, stopping};
+use windlass_views::run::step::{over, resuming, stopping};
 use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
@@ -16,9 +16,9 @@ pub async fn stop(of: &Which) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
-    match stopping(&run)? {
-        Step::Nothing(why) => print_line(&why),
-        Step::To(state) => {
+    match stopping(&run)?.into_state() {
+        Err(why) => print_line(&why),
+        Ok(state) => {
             set_state(&hub, &run, state).await?;
             print_line(&format!(
                 "{} is being stopped: it starts no more clusters, and waits for those in progress\nTo check it: \
@@ -35,9 +35,9 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
     let hub = of.at.hub(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
-    match resuming(&run)? {
-        Step::Nothing(why) => print_line(&why),
-        Step::To(state) => {
+    match resuming(&run)?.into_state() {
+        Err(why) => print_line(&why),
+        Ok(state) => {
             let others = others(&hub, &run).await;
             set_state(&hub, &run, state).await?;
             for other in others {
@@ -69,20 +69,19 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
         Asked::Already(message) => return stdio::print(&format!("{message}\n")),
         Asked::Pending(stage, request) => (stage, request),
     };
-    match approve_request(&hub, &run, &request, "windlass run approve").await? {
-        Approved::Before => print_line(&format!(
+    let approval = approve_request(&hub, &run, &request, "windlass run approve").await?;
+    if !approval.is_new {
+        print_line(&format!(
             "stage {stage} is already approved; the hub continues in a moment"
-        )),
-        Approved::By(user) => {
-            print_line(&approved(&stage, &request, user.as_deref()));
-            if view.state == Phase::Stopped {
-                print_line(&format!(
-                    "The run is stopped: the approval takes effect when you resume it (windlass run resume \
-                     {}{flags})",
-                    of.run
-                ));
-            }
-        }
+        ));
+        return Ok(());
+    }
+    print_line(&approved(&stage, &request, approval.by.as_deref()));
+    if view.state == Phase::Stopped {
+        print_line(&format!(
+            "The run is stopped: the approval takes effect when you resume it (windlass run resume {}{flags})",
+            of.run
+        ));
     }
     Ok(())
 }
