@@ -8,7 +8,7 @@ use std::process::Command;
 use windlass_tests::{Group, scenarios};
 
 /// Crates that decide, and nothing else.
-const PURE: [&str; 7] = [
+const PURE: [&str; 8] = [
     "windlass-api",
     "windlass-status",
     "windlass-aggregator",
@@ -16,6 +16,7 @@ const PURE: [&str; 7] = [
     "windlass-rollout",
     "windlass-render",
     "windlass-plan",
+    "windlass-views",
 ];
 
 /// What a pure crate must not reach, not even through another crate.
@@ -34,6 +35,8 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
         pure_crates_reach_no_client_runtime_or_clock,
         no_modules_import_each_other,
+        no_command_imports_another,
+        import_between_commands_is_found,
         the_layers_of_the_hub_are_as_documented,
         one_writer_and_one_clock,
         every_test_program_is_one_that_hack_test_runs,
@@ -127,6 +130,46 @@ fn no_modules_import_each_other() {
         checked += 1;
     }
     assert!(checked > 10);
+}
+
+/// The imports between the modules in the folder `commands` of a crate.
+fn imports_between_commands(source: &Path) -> Vec<String> {
+    assert!(source.join("commands").is_dir(), "{}", source.display());
+    let imports = modules::imports(source).remove(&vec!["commands".to_owned()]);
+    let mut found = Vec::new();
+    for (command, others) in imports.unwrap_or_default() {
+        found.extend(
+            others
+                .iter()
+                .map(|other| format!("{command} imports {other}")),
+        );
+    }
+    found
+}
+
+fn no_command_imports_another() {
+    let found = imports_between_commands(&root().join("crates/windlass/src"));
+    assert!(
+        found.is_empty(),
+        "move the shared code out of commands: {found:#?}"
+    );
+}
+
+fn import_between_commands_is_found() {
+    let source = std::env::temp_dir().join(format!("commands-{}", std::process::id()));
+    std::fs::create_dir_all(source.join("commands/status")).unwrap();
+    for (name, text) in [
+        ("flags.rs", ""),
+        ("commands.rs", "use self::plan::Args;"),
+        ("commands/plan.rs", "use crate::flags;"),
+        ("commands/diff.rs", "fn f() { super::plan::read() }"),
+        ("commands/status/watch.rs", "use crate::commands::diff;"),
+    ] {
+        std::fs::write(source.join(name), text).unwrap();
+    }
+    let found = imports_between_commands(&source);
+    std::fs::remove_dir_all(source).unwrap();
+    assert_eq!(found, ["diff imports plan", "status imports diff"]);
 }
 
 fn the_layers_of_the_hub_are_as_documented() {
