@@ -165,10 +165,7 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
 }
 
 async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
-    let api: Api<Placement> = api_in(hub.client().clone(), &key.namespace);
-    let found = objects::get(&api, &key.name).await;
-    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
-    found.ok_or_else(|| {
+    objects::existing(hub.client(), key).await?.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));
         format!("there is no {} {}", Placement::kind(&scope), key.name).into()
     })
@@ -195,10 +192,9 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
 }
 
 /// What of a placement there is of a kind, by its label.
-async fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> Result<(Api<K>, ListParams), Failure> {
-    let api: Api<K> = api_in(hub.client().clone(), &key.namespace);
+fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
     let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    Ok((api, ListParams::default().labels(&selector)))
+    (api_in(hub.client().clone(), &key.namespace), selector)
 }
 
 /// The runs of the placement, the newest last.
@@ -216,8 +212,10 @@ async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> 
 
 /// Indexes of which every snapshot is there. Without their content, which may be large.
 async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
-    let (api, of) = owned::<Snapshot>(hub, key).await?;
-    let list = api.list_metadata(&of).await;
+    let (api, selector) = owned::<Snapshot>(hub, key);
+    let list = api
+        .list_metadata(&ListParams::default().labels(&selector))
+        .await;
     let list = list
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the resource snapshots", &error))?;
@@ -245,8 +243,8 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
 }
 
 async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
-    let (api, of) = owned::<Binding>(hub, key).await?;
-    let list = objects::list(&api, of.label_selector.as_deref()).await;
+    let (api, selector) = owned::<Binding>(hub, key);
+    let list = objects::list(&api, Some(&selector)).await;
     list.map_err(|error| api_failure("reading the bindings", &error))
 }
 

@@ -7,16 +7,15 @@ pub mod view;
 
 use windlass_api::scoped::UpdateRun;
 
+use self::state::Phase;
+
 /// Whether a run goes on, or stands and could go on: another one that starts takes over from it.
 pub fn is_under_way(run: &UpdateRun) -> bool {
     let view = view::of(run);
     !view.ended
         && !matches!(
             view.state,
-            state::Phase::Pending
-                | state::Phase::Initializing
-                | state::Phase::Initialized
-                | state::Phase::Deleting
+            Phase::Pending | Phase::Initializing | Phase::Initialized | Phase::Deleting
         )
 }
 

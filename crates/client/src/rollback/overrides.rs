@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
+
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
 use windlass_api::scoped::Binding;
-use windlass_api::text::natural_order;
+use windlass_api::text::some_of;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::owner::named_by;
 use windlass_plan::placement::history::History;
@@ -61,17 +61,12 @@ pub async fn check(
 }
 
 fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
-    clusters.stable_sort_by(|a, b| natural_order(a, b));
+    clusters.sort_unstable();
     clusters.dedup();
-    let more = match clusters.len().saturating_sub(NAMED) {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
-    clusters.truncate(NAMED);
     (!clusters.is_empty()).then(|| {
         format!(
-            "No update run records that index {index} ran on {}{more}, so the current overrides apply there",
-            clusters.join(", ")
+            "No update run records that index {index} ran on {}, so the current overrides apply there",
+            some_of(&clusters, NAMED)
         )
     })
 }

@@ -55,7 +55,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             }
             @for note in &overview.notes { p { (long(note)) } }
             @for view in runs.iter().take(RUNS) {
-                p { "Update run " a href=(Route::run(&run::key(view))) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
+                p { "Update run " a href=(Route::run(&view.key())) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
             }
         }
         nav.tabs #tabs aria-label="Placement" {

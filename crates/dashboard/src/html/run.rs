@@ -14,7 +14,7 @@ use crate::model::run::{self, Run};
 use crate::route::{Action, Page, Route, Tab};
 
 fn placement(view: &View) -> ObjectKey {
-    ObjectKey::namespaced(run::key(view).namespace, &view.placement)
+    ObjectKey::namespaced(view.key().namespace, &view.placement)
 }
 
 fn index(view: &View) -> Markup {
@@ -28,7 +28,7 @@ fn since(at: Option<&Time>) -> Markup {
 pub fn list(route: &Route, runs: &[View]) -> Content {
     let rows = html! {
         @for view in runs.iter().take(route.rows) {
-            @let key = run::key(view);
+            @let key = view.key();
             tr id={ "r-" (key) } {
                 th scope="row" { a href=(Route::run(&key)) { (key) } }
                 td { (run::phase(view.state)) @if !run::approvals(view).is_empty() { " for approval" } }
@@ -50,7 +50,7 @@ pub fn list(route: &Route, runs: &[View]) -> Content {
 }
 
 pub fn page(route: &Route, shown: &Run) -> Content {
-    let (view, key) = (&shown.view, run::key(&shown.view));
+    let (view, key) = (&shown.view, shown.view.key());
     let placement = placement(view);
     let body = html! {
         h1 { (key) " " span role="status" { (run::phase(view.state)) } }

@@ -18,10 +18,6 @@ use windlass_views::run::{has_ended, is_under_way};
 use super::Badge;
 use crate::route::Action;
 
-pub fn key(view: &View) -> ObjectKey {
-    ObjectKey::namespaced(view.namespace.as_deref().unwrap_or_default(), &view.run)
-}
-
 /// Runs that have not ended come first, then the newest.
 pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
@@ -112,7 +108,7 @@ pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
 
 /// The stage and the request of each approval that a user can give.
 pub fn approvals(view: &View) -> Vec<(&str, &str)> {
-    match view.ended || view.state == Phase::Deleting {
+    match view.is_over() {
         true => Vec::new(),
         false => view::pending_approvals(view),
     }
@@ -191,7 +187,7 @@ impl Question {
         Some(Self::new(
             run,
             "Approve",
-            &format!("stage {name} of {}", key(view)),
+            &format!("stage {name} of {}", view.key()),
             effects,
         ))
     }

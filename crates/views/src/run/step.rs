@@ -30,7 +30,7 @@ impl Step {
 pub fn stopping(run: &UpdateRun) -> Result<Step, String> {
     let view = view::of(run);
     let name = &view.run;
-    if view.ended || view.state == Phase::Deleting {
+    if view.is_over() {
         return Err(over(&view, "nothing to stop"));
     }
     match run.spec.state.unwrap_or_default() {
@@ -48,7 +48,7 @@ pub fn stopping(run: &UpdateRun) -> Result<Step, String> {
 /// What it takes to start or resume a run.
 pub fn resuming(run: &UpdateRun) -> Result<Step, String> {
     let view = view::of(run);
-    if view.ended || view.state == Phase::Deleting {
+    if view.is_over() {
         return Err(over(&view, "it can't be resumed; create another run"));
     }
     Ok(match run.spec.state.unwrap_or_default() {

@@ -7,16 +7,13 @@ use kube_core::Resource;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Scope, UpdateRun};
-use windlass_api::{ObjectKey, Time, text};
+use windlass_api::{Time, text};
 use windlass_status::duration;
 
 use super::state::{ClusterState, Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::naming::fleet_name;
 use crate::table::{age, cells, line, table};
-
-/// What a command about the same hub needs besides its own words: ` -n web --kubeconfig hub.kubeconfig`.
-pub type Flags = str;
 
 /// A line per run.
 pub fn list(runs: &[View], wide: bool, now: Timestamp) -> String {
@@ -51,7 +48,7 @@ pub fn heading(wide: bool) -> Vec<String> {
 pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
     let counts = run.counts;
     let mut row = cells([
-        &key(run).to_string(),
+        &run.key().to_string(),
         &run.placement,
         run.index.as_deref().unwrap_or("-"),
         &format!("{}/{}", run.stage, run.stages_total),
@@ -75,17 +72,13 @@ pub fn name(run: &View) -> String {
     )
 }
 
-fn key(run: &View) -> ObjectKey {
-    ObjectKey::namespaced(run.namespace.clone().unwrap_or_default(), &run.run)
-}
-
 fn since(time: Option<&Time>, now: Timestamp) -> String {
     time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
 }
 
 /// How far a run is, in one line.
 pub fn progress(run: &View) -> String {
-    let mut text = format!("{} {}", key(run), run.state.text());
+    let mut text = format!("{} {}", run.key(), run.state.text());
     if !run.message.is_empty() {
         let _ = write!(text, ": {}", line(&run.message));
     }
@@ -108,11 +101,12 @@ pub fn reported(counts: Counts) -> String {
     text
 }
 
-/// All of a run. With a limit, clusters that nothing has to be said of are left out first.
-pub fn show(run: &View, flags: &Flags, now: Timestamp, limit: Option<usize>) -> String {
+/// All of a run. Suggested commands end with `flags`, such as ` -n web --context hub`.
+/// With a limit, clusters that nothing has to be said of are left out first.
+pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> String {
     let mut text = format!(
         "{}: placement {}, index {}, strategy {}\n{} for {}; {}\n",
-        key(run),
+        run.key(),
         run.placement,
         run.index.as_deref().unwrap_or("-"),
         run.strategy,
@@ -159,7 +153,7 @@ pub fn show(run: &View, flags: &Flags, now: Timestamp, limit: Option<usize>) -> 
 }
 
 /// What a person can do about it.
-fn hint(run: &View, flags: &Flags) -> Option<String> {
+fn hint(run: &View, flags: &str) -> Option<String> {
     let name = &run.run;
     match run.state {
         Phase::Pending => Some("the hub has not started on it yet; is the hub running?".to_owned()),
@@ -186,7 +180,7 @@ fn stages(stages: &[Stage], now: Timestamp) -> String {
     table(&rows)
 }
 
-fn tasks(run: &View, flags: &Flags, now: Timestamp) -> String {
+fn tasks(run: &View, flags: &str, now: Timestamp) -> String {
     let mut rows = vec![cells(["TASK", "STATE", "DETAILS"])];
     for stage in &run.stages {
         for task in &stage.tasks {
@@ -207,7 +201,7 @@ fn describe_task(
     run: &View,
     stage: &Stage,
     task: &Task,
-    flags: &Flags,
+    flags: &str,
     now: Timestamp,
 ) -> (&'static str, String) {
     let message = line(&task.message);

@@ -7,7 +7,7 @@ use windlass_api::run::{
     ClusterStatus, RunState, StageStatus, TaskStatus, TaskType, UpdateRunStatus,
 };
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_api::{Condition, Time};
+use windlass_api::{Condition, ObjectKey, Time};
 use windlass_status::{conditions, duration};
 
 use super::state::{ClusterState, Phase, StageState, TaskState};
@@ -137,6 +137,16 @@ pub struct Cluster {
 }
 
 impl View {
+    /// The run's namespace and name.
+    pub fn key(&self) -> ObjectKey {
+        ObjectKey::namespaced(self.namespace.as_deref().unwrap_or_default(), &self.run)
+    }
+
+    /// Whether the run has ended or is being deleted, so that users can't control it.
+    pub fn is_over(&self) -> bool {
+        self.ended || self.state == Phase::Deleting
+    }
+
     /// Has the clusters that are being updated say what they wait for.
     pub fn explain(&mut self, placement: &Placement) {
         let index = self.index.as_deref();

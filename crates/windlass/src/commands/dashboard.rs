@@ -9,7 +9,7 @@ use windlass_dashboard::Dashboard;
 
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::kubernetes::connect;
 use crate::serve::dashboard::bind;
 use crate::terminal::stdio::print_line;
@@ -33,7 +33,7 @@ pub struct Args {
         flatten,
         next_help_heading = "For previews, use the same values as the hub"
     )]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -59,7 +59,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     if !args.no_browser {
         clock::spawn("browser", open(url));
     }
-    let served = dashboard.serve(listener, Vec::new(), args.placeable.filter()?);
+    let served = dashboard.serve(listener, Vec::new(), args.selection.filter()?);
     tokio::select! {
         biased;
         () = end => Ok(()),

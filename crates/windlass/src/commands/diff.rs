@@ -26,7 +26,7 @@ use windlass_views::table::line;
 use crate::exit::Exit;
 use crate::flags::connection::{self, Connection};
 use crate::flags::reference;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::kubernetes::connect::reader;
 use crate::terminal::stdio;
 
@@ -57,7 +57,7 @@ pub struct Args {
     connection: Connection,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -221,7 +221,7 @@ async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visibl
     let proposal = Proposal {
         placement,
         exists: true,
-        filter: args.placeable.filter()?,
+        filter: args.selection.filter()?,
     };
     let state = tenant::read(hub, proposal).await;
     state.map_err(|error| api_failure("reading the hub", &error))

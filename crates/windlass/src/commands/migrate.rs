@@ -13,6 +13,7 @@ use windlass_cluster::{Writer, clock};
 
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::values;
+use crate::fleet;
 use crate::fleet::join::address::AddressFlags;
 use crate::fleet::join::claim::Joining;
 use crate::fleet::join::identity::Candidate;
@@ -120,7 +121,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .transpose()?;
     let hub = connect::hub(args.hub.files(), FIELD_MANAGER).await?;
     let name = &args.name;
-    let Some(cluster) = read(&hub, name).await? else {
+    let Some(cluster) = fleet::cluster(&hub, name).await? else {
         return Err(format!("{name} is not in the fleet").into());
     };
     if cluster.metadata.deletion_timestamp.is_some() {
@@ -192,18 +193,12 @@ async fn start_push(
     Ok(())
 }
 
-async fn read(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
-    hub.get(None, name)
-        .await
-        .map_err(|error| api_failure("reading the MemberCluster", &error))
-}
-
 /// Passes on what the hub says, until it is done.
 async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let until = clock::monotonic() + args.timeout;
     let mut last = String::new();
     let migrated = wait::poll(until, PERIOD, async || {
-        let Some(cluster) = read(hub, &args.name).await? else {
+        let Some(cluster) = fleet::cluster(hub, &args.name).await? else {
             return Err(format!("{} has left the fleet", args.name).into());
         };
         if !is_migrating(&cluster) && Mode::of(&cluster) == args.to {

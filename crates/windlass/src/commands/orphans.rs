@@ -20,7 +20,7 @@ use windlass_views::table::{age, cells, line, table};
 use self::find::{Found, Idle, Orphan, Unasked, find};
 use crate::flags::connection::Connection;
 use crate::flags::namespace::At;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 use crate::terminal::output::Output;
 
@@ -72,7 +72,7 @@ enum Command {
         which: Which,
         /// Use the same values as the hub.
         #[command(flatten, next_help_heading = "Use the same values as the hub")]
-        placeable: Box<Placeable>,
+        selection: Box<SelectionFlags>,
     },
 }
 
@@ -134,7 +134,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     match args.command {
         None => list(args.list).await,
         Some(Command::Delete { which, yes }) => delete::run(&which, yes).await,
-        Some(Command::Adopt { which, placeable }) => adopt::run(&which, placeable.filter()?).await,
+        Some(Command::Adopt { which, selection }) => adopt::run(&which, selection.filter()?).await,
     }
 }
 

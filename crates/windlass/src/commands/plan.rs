@@ -15,7 +15,7 @@ use windlass_views::reference::{PLACEMENTS, Reference};
 
 use crate::flags::connection::Connection;
 use crate::flags::reference;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::kubernetes::connect::reader;
 use crate::terminal::output::Output;
 
@@ -58,7 +58,7 @@ pub struct Args {
     all: bool,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 impl Args {
@@ -138,7 +138,7 @@ async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Fail
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    let (registry, filter) = (Registry::new(), args.placeable.filter()?);
+    let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, input) = input(&args, &registry).await?;
     let mut view = View::read(&client, input, &args.set, filter.clone()).await?;
     let left_out = view.read_left_out(&client, filter).await;

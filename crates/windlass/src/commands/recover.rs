@@ -24,7 +24,7 @@ use windlass_views::naming::fleet_name;
 use self::wanted::Wanted;
 use crate::flags::connection::Connection;
 use crate::flags::namespace::At;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
 use crate::restore::kept::Kept;
 use crate::terminal::output::Output;
@@ -67,7 +67,7 @@ pub struct Args {
     output: Output,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 /// Which version to use.
@@ -130,7 +130,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let all = bindings::among(bindings.objects, &of);
     if !bindings.unreadable.is_empty() {
         if args.accept.is_none() && !(all.is_empty() && args.output.is_text()) {
-            show(&args, hub.client(), all, &args.placeable.filter()?).await?;
+            show(&args, hub.client(), all, &args.selection.filter()?).await?;
         }
         objects::warn_unreadable(&bindings.unreadable);
         return Err("the clusters of bindings that can't be read may keep a version, too; nothing was changed".into());
@@ -139,7 +139,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         print_line("the hub knows the version on every cluster: there is nothing to decide");
         return Ok(());
     }
-    let filter = args.placeable.filter()?;
+    let filter = args.selection.filter()?;
     match args.accept {
         None => show(&args, hub.client(), all, &filter).await,
         Some(Accept::Hub) => accept::hubs(&hub, &all, args.cluster.is_some(), args.timeout).await,

@@ -33,7 +33,7 @@ use self::idle::Among;
 use self::target::{KindNames, Target};
 use crate::exit;
 use crate::flags::connection::Connection;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
 use crate::kubernetes::connect;
 use crate::terminal::list::{Entry, print_list};
@@ -81,7 +81,7 @@ pub struct Args {
         flatten,
         next_help_heading = "With --output wide, use the same values as the hub"
     )]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
@@ -288,10 +288,7 @@ async fn of_object(
 }
 
 async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), Failure> {
-    let api: Api<Placement> = api_in(client.clone(), &key.namespace);
-    let placement = objects::get(&api, &key.name)
-        .await
-        .map_err(|error| api_failure("reading the placement", &error))?;
+    let placement = objects::existing(client, key).await?;
     let mut placement = placement.ok_or_else(|| {
         format!(
             "there is no {}; for an Addon, use addon/NAME, and for another kind KIND.GROUP/NAME",
@@ -303,6 +300,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         if !stopped.is_empty() {
             eprintln!("windlass: {}", stopped.trim());
         }
+        let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }
     silence::mark(client, std::slice::from_mut(&mut placement)).await;
@@ -320,7 +318,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
     let mut text = of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown;
     if args.output == Output::Wide {
         text += &format!("\n{}", placement::resources(&placement));
-        text += &match left_out::read(client, &placement, args.placeable.filter()?).await {
+        text += &match left_out::read(client, &placement, args.selection.filter()?).await {
             Ok(rows) => left_out::text(&rows, true),
             // Who may read placements alone sees the note in the status.
             Err(why) => format!("\n{}\n", line(&why)),

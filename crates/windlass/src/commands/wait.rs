@@ -28,7 +28,7 @@ use windlass_views::table::line;
 use self::tolerance::Tolerance;
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
 use crate::kubernetes::wait;
 use crate::terminal::stdio;
@@ -71,7 +71,7 @@ pub struct Args {
     #[command(flatten)]
     connection: Connection,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
-    placeable: Placeable,
+    selection: SelectionFlags,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -81,7 +81,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .iter()
         .map(|what| reference::placement(what, namespace, &args.connection));
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
-    let filter = Some(args.placeable.filter()?).filter(|_| !args.status_only);
+    let filter = Some(args.selection.filter()?).filter(|_| !args.status_only);
     let hub = windlass_client::connect(args.connection.files().read()?).await?;
     let until = clock::monotonic() + args.timeout;
     let terms = Terms {

@@ -6,7 +6,7 @@ use windlass_hub::{ApiFilter, Confinement};
 use super::values;
 
 #[derive(clap::Args)]
-pub struct Placeable {
+pub struct SelectionFlags {
     /// Kinds that are not placed, in addition to those that never are: group, group/version, group/version/Kind,Kind
     /// or v1/Kind, separated by semicolons.
     #[arg(
@@ -50,7 +50,7 @@ pub struct Placeable {
     enable_workload: bool,
 }
 
-impl Placeable {
+impl SelectionFlags {
     /// What the flags say.
     pub fn filter(&self) -> Result<ApiFilter, Failure> {
         let filter = ApiFilter::new(

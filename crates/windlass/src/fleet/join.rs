@@ -102,10 +102,7 @@ pub async fn join(args: Args) -> Result<(), Failure> {
     let member = args.member.files(&args.hub.files())?;
     let hub = connect::hub(args.hub.files(), FIELD_MANAGER).await?;
     wait_until_left(&hub, name, args.timeout).await?;
-    let known: Option<MemberCluster> = hub
-        .get(None, name)
-        .await
-        .map_err(|error| api_failure("reading the MemberCluster", &error))?;
+    let known = super::cluster(&hub, name).await?;
     let known = known.as_ref();
     known.map_or(Ok(()), |known| refuse_agent(known, args.replace))?;
     let mut joining = Joining::of(&hub, &args.hub.files(), name, args.take_over).await?;
@@ -336,10 +333,7 @@ async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<
     let until = clock::monotonic() + timeout;
     let mut reported = false;
     let left = wait::poll(until, POLL_INTERVAL, async || {
-        let cluster: Option<MemberCluster> = hub
-            .get(None, name)
-            .await
-            .map_err(|error| api_failure("reading the MemberCluster", &error))?;
+        let cluster = super::cluster(hub, name).await?;
         if cluster.is_none_or(|cluster| cluster.metadata.deletion_timestamp.is_none()) {
             return Ok(Some(()));
         }

@@ -16,17 +16,12 @@ pub async fn hub(
 ) -> Result<Writer, Failure> {
     let files = kubeconfig.into();
     let client = connect(files.read()?).await?;
-    require_hub(&client, &files).await?;
+    let listed = lists_hub_kinds(&client).await;
+    listed.map_err(|(kind, error)| no_hub(&files, kind, &error))?;
     Ok(Writer::new(client, field_manager))
 }
 
-/// Fails, in words for a person, when a client does not lead to a hub.
-pub async fn require_hub(client: &Client, kubeconfig: &Files) -> Result<(), Failure> {
-    let listed = lists_hub_kinds(client).await;
-    listed.map_err(|(kind, error)| no_hub(kubeconfig, kind, &error))
-}
-
-/// As [`require_hub`], for a command about placements. A command in a namespace needs no rights outside it.
+/// Fails if the client does not lead to a hub. A command in a namespace needs no rights outside it.
 pub async fn require_hub_for(
     client: &Client,
     kubeconfig: &Files,

@@ -13,7 +13,7 @@ use super::kubefleet_flags::{self, WithoutEffect};
 use super::listen::{self, Listen};
 use super::log::LogFormat;
 use super::{dashboard, election, otlp};
-use crate::flags::selection::Placeable;
+use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 
 #[derive(clap::Args)]
@@ -72,7 +72,7 @@ pub struct Args {
         value_parser = clap::value_parser!(u32).range(1..=10_000))]
     max_concurrent_cluster_placement: u32,
     #[command(flatten)]
-    placeable: Placeable,
+    selection: SelectionFlags,
     /// Path of the Helm binary that renders the charts of Addons. Default: `helm` in PATH.
     #[arg(long, env = "WINDLASS_HELM_BINARY", value_name = "PATH")]
     helm_binary: Option<PathBuf>,
@@ -153,7 +153,7 @@ pub fn options(args: Args) -> Result<HubOptions, Failure> {
         },
         member_unhealthy_threshold: args.cluster_unhealthy_threshold,
         force_delete_wait: args.force_delete_wait_time,
-        filter: args.placeable.filter()?,
+        filter: args.selection.filter()?,
         helm_binary: args.helm_binary,
     })
 }

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::runtime::WatchStreamExt;
 use kube::runtime::watcher::{self, Event};
-use kube::{Api, Client, Resource};
+use kube::{Client, Resource};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
@@ -23,6 +23,7 @@ use windlass_views::table::{cells, table};
 use super::follow;
 use super::list::Entry;
 use super::output::{self, Output};
+use crate::kubernetes::dynamic_api;
 
 /// One object in every format.
 #[derive(Clone, PartialEq)]
@@ -85,10 +86,7 @@ impl Listing<'_> {
         let field_selector = self.name.map(|name| format!("metadata.name={name}"));
         let mut streams = Vec::new();
         for (source, kind) in self.kinds.iter().enumerate() {
-            let api: Api<DynamicObject> = match self.namespace {
-                "" => Api::all_with(client.clone(), kind),
-                namespace => Api::namespaced_with(client.clone(), namespace, kind),
-            };
+            let api = dynamic_api(client, kind, self.namespace);
             // A watch retries forever, so check first that it can work.
             let first = ListParams {
                 field_selector: field_selector.clone(),

@@ -2,8 +2,8 @@
 //! valid, even if its placement or cluster no longer exists.
 
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{ApiResource, DynamicObject};
-use kube::{Api, Client};
+use kube::Client;
+use kube::api::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Scope};
@@ -14,6 +14,7 @@ use windlass_cluster::cache::once::Found;
 use windlass_views::naming;
 
 use super::Of;
+use crate::kubernetes::dynamic_api;
 
 /// `bindings` are those of the chosen placements.
 pub async fn check(hub: &Client, of: &Of, bindings: &Found<Binding>) -> Result<(), Failure> {
@@ -94,10 +95,7 @@ async fn check_cluster(
 }
 
 async fn exists(hub: &Client, kind: &ApiResource, key: &ObjectKey) -> Result<bool, ApiError> {
-    let api: Api<DynamicObject> = match key.namespace.as_str() {
-        "" => Api::all_with(hub.clone(), kind),
-        namespace => Api::namespaced_with(hub.clone(), namespace, kind),
-    };
+    let api = dynamic_api(hub, kind, &key.namespace);
     let found = api.get_metadata_opt(&key.name).await;
     found
         .map(|found| found.is_some())

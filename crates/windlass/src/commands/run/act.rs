@@ -104,7 +104,7 @@ enum Asked {
 }
 
 fn asked(view: &View, stage: Option<&str>, flags: &str) -> Result<Asked, Failure> {
-    if view.ended || view.state == Phase::Deleting {
+    if view.is_over() {
         return Err(over(view, "nothing to approve").into());
     }
     let pending = view::pending_approvals(view);

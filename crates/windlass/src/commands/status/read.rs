@@ -1,6 +1,6 @@
 //! Reads Addons, objects of other kinds, and the processing clocks of a placement.
 
-use kube::api::{Api, ApiResource, DynamicObject};
+use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::addon::Addon;
@@ -17,6 +17,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
+use crate::kubernetes::dynamic_api;
 
 /// All of them, by name.
 ///
@@ -91,10 +92,7 @@ pub async fn object(
         (true, "") => client.default_namespace(),
         (true, namespace) => namespace,
     };
-    let api: Api<DynamicObject> = match namespace {
-        "" => Api::all_with(client.clone(), resource),
-        namespace => Api::namespaced_with(client.clone(), namespace, resource),
-    };
+    let api = dynamic_api(client, resource, namespace);
     let key = ObjectKey::namespaced(namespace, name);
     let found = api
         .get_opt(name)

@@ -57,8 +57,7 @@ impl Joining {
         take_over: bool,
     ) -> Result<Self, Failure> {
         let uid = hub_uid(hub).await;
-        let known = hub.get::<MemberCluster>(None, cluster).await;
-        let known = known.map_err(|error| api_failure("reading the MemberCluster", &error))?;
+        let known = crate::fleet::cluster(hub, cluster).await?;
         Ok(Self {
             uid: uid
                 .map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?,
