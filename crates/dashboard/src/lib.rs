@@ -51,7 +51,6 @@ use self::route::{Page, Route};
 use self::viewer::Access;
 
 pub use self::guard::host_name;
-
 pub use self::route::is_namespace;
 
 /// A dashboard that knows whose credentials its requests use.

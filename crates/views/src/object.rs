@@ -1,6 +1,7 @@
-//! `windlass status KIND.GROUP/NAME`: how an object of any kind stands, what it waits for, since when, and when that
-//! times out. What keeps a processing clock says the latter in its status: `processingSince`, `processingDigest`
-//! and `processingDeadline`, without which it never times out.
+//! The status of an object of any kind: its health, what it waits for, and when that times out.
+//!
+//! An object with a processing clock has `processingSince`, `processingDigest` and `processingDeadline` in its status.
+//! Without a deadline, it never times out.
 
 use std::fmt::Write;
 

@@ -31,7 +31,7 @@ use windlass_views::table::line;
 
 use self::idle::Among;
 use self::target::{KindNames, Target};
-use crate::exit;
+use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
@@ -86,13 +86,12 @@ pub struct Args {
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
     let target = Target::parse(args.what.as_deref(), args.name.as_deref())
-        .map_err(|why| exit::Exit::usage(&why))?;
+        .map_err(|why| Exit::usage(&why))?;
     if args.all_namespaces {
         if args.what.is_some() && target != Target::Addons {
-            return Err(exit::Exit::usage(
-                "--all-namespaces works only for lists; use -n NAMESPACE",
-            )
-            .into());
+            return Err(
+                Exit::usage("--all-namespaces works only for lists; use -n NAMESPACE").into(),
+            );
         }
         args.namespace.clear();
     }

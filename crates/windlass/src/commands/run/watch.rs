@@ -31,7 +31,7 @@ pub struct About {
     pub key: ObjectKey,
     /// Its placement.
     pub placement: ObjectKey,
-    /// See [`text::Flags`].
+    /// The flags that suggested commands need to reach the same hub and namespace.
     pub flags: String,
 }
 
