@@ -1,7 +1,7 @@
 //! The placement API: kinds, conditions, reasons, names and labels.
 //!
 //! Every other crate uses these types. They mirror the API groups `placement.kubernetes-fleet.io` and
-//! `cluster.kubernetes-fleet.io`, field by field (`docs/extensions.md` lists what we add), and [`crd`] turns them into
+//! `cluster.kubernetes-fleet.io`, field by field (see `docs/extensions.md`, `docs/records.md`), and [`crd`] turns them into
 //! the CustomResourceDefinitions that `windlass crds` prints.
 //!
 //! Both served versions, `v1` and `v1beta1` (storage), share one schema: a field that upstream has in

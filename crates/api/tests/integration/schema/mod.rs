@@ -114,7 +114,10 @@ fn crd_fields_match_schema_txt_exactly() {
 
 #[test]
 fn every_extension_is_documented_and_optional() {
-    let document = include_str!("../../../../../docs/extensions.md");
+    let document = concat!(
+        include_str!("../../../../../docs/extensions.md"),
+        include_str!("../../../../../docs/records.md")
+    );
     let mut count = 0;
     for (section, rows) in tables() {
         for (path, words) in rows.iter().filter(|(_, words)| words.contains("extension")) {
@@ -125,23 +128,21 @@ fn every_extension_is_documented_and_optional() {
             );
             assert!(
                 document.contains(&format!("| {section} | `{path}` |")),
-                "docs/extensions.md lacks {section} {path}"
+                "docs/extensions.md and docs/records.md lack {section} {path}"
             );
             count += 1;
         }
     }
-    let fields = document
+    let rows = document
         .split("\n## ")
-        .find(|part| part.starts_with("Fields"));
-    let rows = fields
-        .unwrap()
-        .lines()
+        .filter(|part| part.starts_with("Fields"))
+        .flat_map(str::lines)
         .filter(|line| line.starts_with("| "));
     assert_eq!(
         count,
         // Don't count the table's header.
-        rows.count() - 1,
-        "docs/extensions.md lists fields that do not exist"
+        rows.count() - 2,
+        "docs/extensions.md or docs/records.md lists fields that do not exist"
     );
     for word in [
         windlass_api::conditions::placement_deleting(windlass_api::scoped::Scope::Cluster),
@@ -170,7 +171,7 @@ fn every_extension_is_documented_and_optional() {
     ] {
         assert!(
             document.contains(&format!("`{word}`")),
-            "docs/extensions.md lacks {word}"
+            "docs/extensions.md and docs/records.md lack {word}"
         );
     }
 }
