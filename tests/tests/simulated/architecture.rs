@@ -2,6 +2,7 @@
 
 mod modules;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -34,16 +35,19 @@ const IMPURE: [&str; 8] = [
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
         pure_crates_reach_no_client_runtime_or_clock,
-        no_modules_import_each_other,
+        modules_have_no_import_cycles,
         no_command_imports_another,
         import_between_commands_is_found,
-        the_layers_of_the_hub_are_as_documented,
-        one_writer_and_one_clock,
-        every_test_program_is_one_that_hack_test_runs,
+        engine_types_have_their_methods_in_one_file,
+        inherent_impls_are_found_and_trait_impls_are_not,
+        hub_and_engine_layers_match_the_docs,
+        paths_in_the_docs_exist,
+        only_the_writer_writes_and_only_the_clock_reads_time,
+        hack_test_runs_every_test_program,
         every_select_is_biased,
-        a_select_without_bias_is_found,
+        select_without_bias_is_found,
         no_message_has_a_plural_in_brackets,
-        modules::a_cycle_is_found_whatever_hides_it,
+        modules::cycles_through_reexports_and_submodules_are_found,
     };
     vec![list.build()]
 }
@@ -100,12 +104,12 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
 }
 
 /// Each program costs a link, and `hack/test` selects programs by name.
-fn every_test_program_is_one_that_hack_test_runs() {
+fn hack_test_runs_every_test_program() {
     let args = ["metadata", "--offline", "--no-deps", "--format-version=1"];
     let text = windlass_tests::programs::run(env!("CARGO"), &args, "").unwrap();
     let metadata: serde_json::Value = serde_json::from_str(&text).unwrap();
     let packages = metadata["packages"].as_array().unwrap().iter();
-    let names: std::collections::BTreeSet<&str> = packages
+    let names: BTreeSet<&str> = packages
         .flat_map(|package| package["targets"].as_array().unwrap())
         .filter(|target| target["kind"][0] == "test")
         .map(|target| target["name"].as_str().unwrap())
@@ -121,7 +125,7 @@ fn every_test_program_is_one_that_hack_test_runs() {
     assert_eq!(names, known.into(), "see CONTRIBUTING.md, Write tests");
 }
 
-fn no_modules_import_each_other() {
+fn modules_have_no_import_cycles() {
     let mut checked = 0;
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let source = entry.unwrap().path().join("src");
@@ -172,29 +176,98 @@ fn import_between_commands_is_found() {
     assert_eq!(found, ["diff imports plan", "status imports diff"]);
 }
 
-fn the_layers_of_the_hub_are_as_documented() {
+/// The types that have an inherent `impl` block in a text.
+fn inherent_impls(text: &str) -> BTreeSet<String> {
+    let headers = text.lines().filter(|line| line.starts_with("impl"));
+    let names = headers.filter_map(|line| {
+        let mut depth = 0;
+        let mut words = modules::tokens(line);
+        words.retain(|word| {
+            depth += i32::from(word == "<") - i32::from(word == ">");
+            depth == 0 && word != ">"
+        });
+        (!words.iter().any(|word| word == "for")).then(|| words.get(1).cloned())?
+    });
+    names.collect()
+}
+
+/// A call of a method that another file adds needs no import, so the test for cycles would miss it.
+fn engine_types_have_their_methods_in_one_file() {
+    let source = root().join("crates/member/src");
+    let mut files = Vec::new();
+    sources(&source, &mut files);
+    files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
+    let mut checked = 0;
+    for file in files {
+        let text = std::fs::read_to_string(&file).unwrap();
+        let words = modules::tokens(&text);
+        for name in inherent_impls(&text) {
+            let defines =
+                |pair: &[String]| ["struct", "enum"].contains(&&*pair[0]) && pair[1] == name;
+            assert!(
+                words.windows(2).any(defines),
+                "{} adds methods to {name}, which it doesn't define",
+                file.display()
+            );
+            checked += 1;
+        }
+    }
+    assert!(checked > 20, "only {checked} types were found");
+}
+
+fn inherent_impls_are_found_and_trait_impls_are_not() {
+    let text = "impl Member {\nimpl<'a, T: Into<u8>> Pass<'a, T> {\nimpl<T> From<T> for Item {\nimpl Drop for Lock {";
+    assert_eq!(Vec::from_iter(inherent_impls(text)), ["Member", "Pass"]);
+}
+
+fn hub_and_engine_layers_match_the_docs() {
     let page = std::fs::read_to_string(root().join("docs/architecture.md")).unwrap();
-    let (_, table) = page.split_once("| module of `crates/hub/src`").unwrap();
-    let layers: Vec<&str> = table
-        .lines()
-        .map_while(|row| row.split('|').nth(1))
-        .collect();
-    let layer = |module: &str| {
-        let found = layers
-            .iter()
-            .position(|layer| layer.contains(&format!("`{module}`")));
-        assert!(found.is_some(), "docs/architecture.md lacks {module}");
-        found
-    };
-    for (module, imported) in &modules::imports(&root().join("crates/hub/src"))[&Vec::new()] {
-        for other in imported {
-            assert!(layer(other) <= layer(module), "{module} imports {other}");
+    for source in ["crates/hub/src", "crates/member/src"] {
+        let (_, table) = page.split_once(&format!(" of `{source}` |")).unwrap();
+        let mut layers: Vec<&str> = table
+            .lines()
+            .map_while(|row| row.split('|').nth(1))
+            .collect();
+        // The engine's facade is above all its folders.
+        layers.push("`member`");
+        let layer = |module: &str| {
+            let found = layers
+                .iter()
+                .position(|layer| layer.contains(&format!("`{module}`")));
+            assert!(found.is_some(), "docs/architecture.md lacks {module}");
+            found
+        };
+        for (module, imported) in &modules::imports(&root().join(source))[&Vec::new()] {
+            for other in imported {
+                assert!(layer(other) <= layer(module), "{module} imports {other}");
+            }
         }
     }
 }
 
+fn paths_in_the_docs_exist() {
+    let pages = std::fs::read_dir(root().join("docs")).unwrap();
+    let pages = pages.map(|entry| entry.unwrap().path());
+    let mut paths = BTreeSet::new();
+    for page in pages
+        .filter(|page| page.is_file())
+        .chain([root().join("CONTRIBUTING.md")])
+    {
+        let text = std::fs::read_to_string(page).unwrap();
+        let is_path = |word: &&str| {
+            (word.starts_with("crates/") || word.starts_with("tests/tests/"))
+                && !word.contains(['{', '*', ' '])
+                && !word.contains("NAME")
+        };
+        paths.extend(text.split('`').filter(is_path).map(str::to_owned));
+    }
+    assert!(paths.len() > 100, "only {} paths were found", paths.len());
+    paths.retain(|path| !root().join(path).exists());
+    assert!(paths.is_empty(), "these don't exist: {paths:#?}");
+}
+
 /// Only the writer sends writes, and only the clock module knows the time: nobody else names their tools.
-fn one_writer_and_one_clock() {
+fn only_the_writer_writes_and_only_the_clock_reads_time() {
     let rules = [
         ("PostParams", "crates/cluster/src/writer.rs"),
         ("PatchParams", "crates/cluster/src/writer.rs"),
@@ -253,7 +326,7 @@ fn every_select_is_biased() {
     assert!(checked > 10, "only {checked} uses of select! were found");
 }
 
-fn a_select_without_bias_is_found() {
+fn select_without_bias_is_found() {
     let cases: [(&str, &[bool]); 5] = [
         ("tokio::select! { biased; () = a => {} }", &[true]),
         ("tokio::select! { () = a => {} }", &[false]),

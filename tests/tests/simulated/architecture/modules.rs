@@ -266,7 +266,7 @@ fn cycle((parent, edges): (&Module, &BTreeMap<String, BTreeSet<String>>)) -> Opt
     (!left.is_empty()).then(|| left.keys().map(full).collect())
 }
 
-pub fn a_cycle_is_found_whatever_hides_it() {
+pub fn cycles_through_reexports_and_submodules_are_found() {
     let folder = std::env::temp_dir().join(format!("modules-{}", std::process::id()));
     type Files<'a> = &'a [(&'a str, &'a str)];
     let cases: [(&str, Files<'_>, usize); 5] = [
