@@ -257,7 +257,7 @@ fn paths_in_the_docs_exist() {
         let is_path = |word: &&str| {
             (word.starts_with("crates/") || word.starts_with("tests/tests/"))
                 && !word.contains(['{', '*', ' '])
-                && !word.contains("NAME")
+                && !["NAME", "VERSION"].iter().any(|part| word.contains(part))
         };
         paths.extend(text.split('`').filter(is_path).map(str::to_owned));
     }

@@ -25,7 +25,7 @@ type Row = (&'static str, Form, &'static [&'static str], &'static str);
 const NO_WEBHOOK: &str = "there is no webhook; CRD schemas and admission policies validate instead";
 const NO_KLOG: &str = "use --log-level and --log-format for the log";
 const OWN_BACKOFF: &str = "the hub retries failures with its own backoff of up to a minute";
-const RAILS: &str = "guard rails are manifests; apply deploy/guard-rails (docs/deploy.md)";
+const RAILS: &str = "guard rails are manifests; apply deploy/guard-rails (docs/security.md)";
 const ROWS: [Row; 44] = [
     (
         "leader-election-qps",
