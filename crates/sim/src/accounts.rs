@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
@@ -96,15 +96,10 @@ impl State {
             ("namespace", namespace),
             ("ca.crt", ""),
         ];
-        let data = data.map(|(key, value)| {
-            (
-                key.to_owned(),
-                k8s_openapi::ByteString(value.as_bytes().to_vec()),
-            )
-        });
+
         self.change(place, "", |secret| {
             for (key, value) in data {
-                secret["data"][key] = serde_json::to_value(value).unwrap_or_default();
+                secret["data"][key] = json!(STANDARD.encode(value));
             }
         });
     }

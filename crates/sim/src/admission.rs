@@ -9,7 +9,7 @@ use kube_cel::cel::{Context, Program, Value as Cel, to_value};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::kinds::text;
+use crate::kinds::{Lookup, text};
 use crate::refusal::Refusal;
 use crate::roles::groups;
 use crate::state::{At, State};
@@ -50,14 +50,6 @@ fn evaluated(context: &Context<'_>, expression: &str) -> Option<Cel> {
     program(expression)?.execute(context).ok()
 }
 
-fn list<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = &'a Value> {
-    value
-        .pointer(pointer)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-}
-
 /// Whether a policy's resource rule matches the request.
 fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
     let resource = match at.subresource {
@@ -65,14 +57,13 @@ fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
         subresource => format!("{}/{subresource}", at.kind.plural),
     };
     let has = |field: &str, wanted: &str| {
-        let mut found = list(rule, field).filter_map(Value::as_str);
-        found
-            .any(|found| found == "*" || found == wanted || found == "*/*" && field == "/resources")
+        let mut found = rule[field].strings();
+        found.any(|found| found == "*" || found == wanted || found == "*/*" && field == "resources")
     };
-    has("/apiGroups", &at.kind.group)
-        && has("/apiVersions", &at.version.name)
-        && has("/operations", operation)
-        && has("/resources", &resource)
+    has("apiGroups", &at.kind.group)
+        && has("apiVersions", &at.version.name)
+        && has("operations", operation)
+        && has("resources", &resource)
 }
 
 impl State {
@@ -80,11 +71,13 @@ impl State {
     pub(crate) fn review(&self, at: &At<'_>, review: &Review<'_>) -> Result<(), Refusal> {
         for (_, binding) in self.store.list(BINDINGS, "") {
             let policy = self.store.at(POLICIES, text(binding, "/spec/policyName"));
-            let denies = list(binding, "/spec/validationActions").any(|action| action == "Deny");
+            let denies = binding["spec"]["validationActions"]
+                .items()
+                .any(|action| action == "Deny");
             let Some(policy) = policy.filter(|_| denies) else {
                 continue;
             };
-            let mut rules = list(policy, "/spec/matchConstraints/resourceRules");
+            let mut rules = policy["spec"]["matchConstraints"]["resourceRules"].items();
             if rules.any(|rule| names(rule, at, review.operation))
                 && let Some(why) = objection(policy, at, review)
             {
@@ -120,14 +113,14 @@ fn objection(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String>
     }
     let fails = policy["spec"]["failurePolicy"] != "Ignore";
     let unknown = || fails.then(|| "an expression can't be evaluated".to_owned());
-    for condition in list(policy, "/spec/matchConditions") {
+    for condition in policy["spec"]["matchConditions"].items() {
         match evaluated(&context, text(condition, "/expression")) {
             Some(Cel::Bool(true)) => {}
             Some(_) => return None,
             None => return unknown(),
         }
     }
-    for validation in list(policy, "/spec/validations") {
+    for validation in policy["spec"]["validations"].items() {
         let expression = text(validation, "/expression");
         match evaluated(&context, expression) {
             Some(Cel::Bool(true)) => {}

@@ -199,13 +199,13 @@ fn field(line: &str, places: &HashMap<&str, usize>) -> Option<(String, Field)> {
             }
         }
     }
-    let of = match (expression.strip_prefix('['), &by) {
-        (Some(items), _) => Type::List(Arc::new(List {
+    let of = match expression.strip_prefix('[') {
+        Some(items) => Type::List(Arc::new(List {
             items: type_of(items.strip_suffix(']')?, places),
             by,
             patch,
         })),
-        _ => type_of(expression, places),
+        None => type_of(expression, places),
     };
     let field = Field {
         of,

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::delete::{FOREGROUND, ORPHAN};
-use crate::kinds::{Kind, text};
+use crate::kinds::{Kind, Lookup, text};
 use crate::refusal::Cause;
 
 const IMMUTABLE: &str = "field is immutable";
@@ -58,8 +58,8 @@ pub(crate) fn name(kind: &Kind, name: &str) -> Option<Cause> {
 /// Validates an object's metadata, except for the name.
 pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
     let metadata = &object["metadata"];
-    let map = |field: &str| metadata[field].as_object().into_iter().flatten();
-    let list = |field: &str| metadata[field].as_array().into_iter().flatten();
+    let map = |field: &str| metadata[field].entries();
+    let list = |field: &str| metadata[field].items();
     let mut causes = Vec::new();
     let mut add = |field: &str, value: &str, wrong: Vec<String>| {
         let cause = |why: &String| Cause::invalid(format!("metadata.{field}"), &json!(value), why);
@@ -170,12 +170,7 @@ pub(crate) fn object(kind: &Kind, object: &Value, old: Option<&Value>) -> Vec<Ca
 
 fn data(object: &Value, causes: &mut Vec<Cause>) {
     let inside = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    for key in object["data"]
-        .as_object()
-        .into_iter()
-        .flatten()
-        .map(|(key, _)| key)
-    {
+    for (key, _) in object["data"].entries() {
         if !key.chars().all(inside) || key.len() > 253 {
             let why = "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or \
                 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
@@ -235,7 +230,7 @@ fn job(object: &Value, causes: &mut Vec<Cause>) {
 }
 
 fn pod(spec: &Value, path: &str, causes: &mut Vec<Cause>) {
-    let containers = spec["containers"].as_array().map_or(&[][..], Vec::as_slice);
+    let containers = spec["containers"].items().as_slice();
     if containers.is_empty() {
         causes.push(Cause::required(format!("{path}.containers"), ""));
     }
@@ -347,9 +342,7 @@ fn stateful_set(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     let fixed = |object: &Value| {
         let mut spec = object["spec"].clone();
         if let Some(spec) = spec.as_object_mut() {
-            MAY_CHANGE
-                .iter()
-                .for_each(|field| drop(spec.remove(*field)));
+            spec.retain(|field, _| !MAY_CHANGE.contains(&field.as_str()));
         }
         spec
     };

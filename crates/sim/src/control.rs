@@ -10,10 +10,10 @@ use windlass_cluster::clock::{self, Instant};
 use crate::conditions::{condition, since};
 use crate::custom;
 use crate::delete::{Deletion, FOREGROUND, ORPHAN};
-use crate::kinds::{Kind, Lookup, text};
+use crate::kinds::{Kind, Lookup, push, text};
 use crate::shared::Shared;
 use crate::state::{At, How, State, Task, forget};
-use crate::store::{Place, Stored, key_of, owners};
+use crate::store::{Place, Stored, key_of, namespaced_name, owners};
 
 /// The finalizer that keeps a CustomResourceDefinition until its custom resources are deleted.
 const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
@@ -76,11 +76,8 @@ impl State {
 
     /// Queues the controller tasks that follow from creating or updating an object.
     pub(crate) fn noticed(&mut self, kind: &Kind, old: Option<&Value>, new: &Value) {
-        let place = Place {
-            resource: kind.table(),
-            key: key_of(new),
-        };
-        let going = new.field("/metadata/deletionTimestamp").is_some();
+        let place = Place::new(kind.table(), key_of(new));
+        let going = new.is_terminating();
         if kind.is("", "namespaces") && (old.is_none() || going) {
             self.soon(Task::Namespace(place.key.clone()));
         }
@@ -105,16 +102,14 @@ impl State {
 
     /// Queues the controller tasks that follow from removing an object, and drops its kind or tokens if it had any.
     pub(crate) fn has_gone(&mut self, kind: &Kind, old: &Value) {
-        let owned = self.store.owned_by(text(old, "/metadata/uid"));
-        owned
-            .into_iter()
-            .for_each(|place| self.soon(Task::Collect(place)));
-        let waiting: Vec<Place> = owners(old)
-            .filter_map(|uid| self.store.place_of(uid).cloned())
-            .collect();
-        waiting
-            .into_iter()
-            .for_each(|place| self.soon(Task::Finish(place)));
+        for place in self.store.owned_by(text(old, "/metadata/uid")) {
+            self.soon(Task::Collect(place));
+        }
+        for uid in owners(old) {
+            if let Some(place) = self.store.place_of(uid).cloned() {
+                self.soon(Task::Finish(place));
+            }
+        }
         if kind.namespaced {
             self.soon(Task::Namespace(text(old, "/metadata/namespace").to_owned()));
         }
@@ -141,10 +136,7 @@ impl State {
         let kind = Arc::clone(self.kinds.of(&place.resource)?);
         let object = Arc::clone(self.store.at(&place.resource, &place.key)?);
         let version = kind.version(&kind.storage)?;
-        let (namespace, name) = (
-            text(&object, "/metadata/namespace"),
-            text(&object, "/metadata/name"),
-        );
+        let (namespace, name) = namespaced_name(&object);
         let at = At {
             kind: &kind,
             version,
@@ -183,14 +175,11 @@ impl State {
     }
 
     fn see_to_namespace(&mut self, name: &str) {
-        let place = Place {
-            resource: "namespaces".to_owned(),
-            key: name.to_owned(),
-        };
+        let place = Place::new("namespaces", name);
         let Some(namespace) = self.store.at(&place.resource, name).cloned() else {
             return;
         };
-        if namespace.field("/metadata/deletionTimestamp").is_none() {
+        if !namespace.is_terminating() {
             self.furnish(name);
             return;
         }
@@ -204,13 +193,12 @@ impl State {
                 .collect()
         };
         for (place, object) in inside(self) {
-            if object.field("/metadata/deletionTimestamp").is_none() {
+            if !object.is_terminating() {
                 self.delete_at(&place);
             }
         }
         let left = inside(self);
-        let is_refused =
-            |(_, object): &(Place, Stored)| object.field("/metadata/deletionTimestamp").is_none();
+        let is_refused = |(_, object): &(Place, Stored)| !object.is_terminating();
         if left.iter().any(is_refused) {
             self.schedule(Task::Namespace(name.to_owned()), AGAIN);
         }
@@ -228,17 +216,9 @@ impl State {
 
     /// Creates the default ServiceAccount and the root CA ConfigMap in a namespace.
     fn furnish(&mut self, namespace: &str) {
-        let own = [
-            ("serviceaccounts", "default", json!({})),
-            (
-                "configmaps",
-                "kube-root-ca.crt",
-                json!({ "data": { "ca.crt": "" } }),
-            ),
-        ];
-        for (plural, name, object) in own {
-            self.ensure(plural, namespace, name, object);
-        }
+        self.ensure("serviceaccounts", namespace, "default", json!({}));
+        let authority = json!({ "data": { "ca.crt": "" } });
+        self.ensure("configmaps", namespace, "kube-root-ca.crt", authority);
     }
 
     /// Creates an object of the core group as a controller, unless it exists.
@@ -276,7 +256,7 @@ impl State {
         let is_served = |place: &Place, object: &Value| {
             place.resource == DEFINITIONS
                 && object["status"]["conditions"].is_array()
-                && object.field("/metadata/deletionTimestamp").is_none()
+                && !object.is_terminating()
         };
         let all: Vec<(Place, Stored)> = self
             .store
@@ -292,21 +272,15 @@ impl State {
     }
 
     fn see_to_definition(&mut self, name: &str) {
-        let place = Place {
-            resource: DEFINITIONS.to_owned(),
-            key: name.to_owned(),
-        };
+        let place = Place::new(DEFINITIONS, name);
         let Some(definition) = self.store.at(&place.resource, name).cloned() else {
             return;
         };
-        if definition.field("/metadata/deletionTimestamp").is_some() {
+        if definition.is_terminating() {
             let objects: Vec<Place> = self
                 .store
                 .list(name, "")
-                .map(|(key, _)| Place {
-                    resource: name.to_owned(),
-                    key: key.clone(),
-                })
+                .map(|(key, _)| Place::new(name, key))
                 .collect();
             for object in &objects {
                 self.delete_at(object);
@@ -328,12 +302,7 @@ impl State {
         if !has_finalizer(&definition, CLEANUP) {
             self.with(&place, "", |state, at, old| {
                 let mut object = Value::clone(old);
-                let mut finalizers = object["metadata"]["finalizers"]
-                    .as_array()
-                    .cloned()
-                    .unwrap_or_default();
-                finalizers.push(json!(CLEANUP));
-                object["metadata"]["finalizers"] = Value::Array(finalizers);
+                push(&mut object["metadata"]["finalizers"], json!(CLEANUP));
                 // Don't record the finalizer in managedFields, like a real API server.
                 drop(state.update(at, old, object, &How::controller(), false));
             });
@@ -352,7 +321,7 @@ impl State {
             return;
         }
         if gone.len() == owners(&object).count() {
-            if object.field("/metadata/deletionTimestamp").is_none() {
+            if !object.is_terminating() {
                 self.delete_at(place);
             }
             return;
@@ -367,7 +336,7 @@ impl State {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
             return;
         };
-        if object.field("/metadata/deletionTimestamp").is_none() {
+        if !object.is_terminating() {
             return;
         }
         let uid = text(&object, "/metadata/uid");
@@ -400,8 +369,8 @@ impl State {
 }
 
 fn has_finalizer(object: &Value, finalizer: &str) -> bool {
-    let list = object["metadata"]["finalizers"].as_array();
-    list.is_some_and(|list| list.iter().any(|other| other == finalizer))
+    let mut finalizers = object["metadata"]["finalizers"].strings();
+    finalizers.any(|other| other == finalizer)
 }
 
 fn remove_finalizer(object: &mut Value, finalizer: &str) {
@@ -430,18 +399,11 @@ fn establish(object: &mut Value, storage: &str) {
         names["singular"] = json!(text(&names, "/kind").to_lowercase());
     }
     object["status"]["acceptedNames"] = names;
-    let mut stored = object["status"]["storedVersions"]
-        .as_array()
-        .cloned()
-        .unwrap_or_default();
-    if !stored.iter().any(|version| version == storage) {
-        stored.push(json!(storage));
+    let stored = &mut object["status"]["storedVersions"];
+    if !stored.strings().any(|version| version == storage) {
+        push(stored, json!(storage));
     }
-    object["status"]["storedVersions"] = Value::Array(stored);
-    if object["status"]["conditions"]
-        .as_array()
-        .is_none_or(Vec::is_empty)
-    {
+    if object["status"]["conditions"].items().len() == 0 {
         object["status"]["conditions"] = json!([
             condition("NamesAccepted", true, "NoConflicts", "no conflicts found"),
             condition(
@@ -460,21 +422,13 @@ fn remaining(left: &[(Place, Stored)]) -> Value {
     let mut finalizers = std::collections::BTreeMap::<&str, usize>::new();
     for (place, object) in left {
         *kinds.entry(&place.resource).or_default() += 1;
-        for finalizer in object["metadata"]["finalizers"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(Value::as_str)
-        {
+        for finalizer in object["metadata"]["finalizers"].strings() {
             *finalizers.entry(finalizer).or_default() += 1;
         }
     }
-    let resource = |name: &str| {
-        if name.contains('.') {
-            name.to_owned()
-        } else {
-            format!("{name}.")
-        }
+    let resource = |name: &str| match name.contains('.') {
+        true => name.to_owned(),
+        false => format!("{name}."),
     };
     let kinds: Vec<String> = kinds
         .iter()

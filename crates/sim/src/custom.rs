@@ -25,7 +25,7 @@ fn custom(version: &Value) -> Arc<Custom> {
             .field("/schema/openAPIV3Schema")
             .cloned()
             .unwrap_or_default();
-        let selectable = version["selectableFields"].as_array().into_iter().flatten();
+        let selectable = version["selectableFields"].items();
         Arc::new(Custom {
             rules: compile_schema(&with_known_words(&schema)),
             ignores_status: !has_rules(&schema["properties"]["status"])
@@ -131,20 +131,12 @@ impl Custom {
 /// Builds the kind that a CRD defines, with its served versions.
 pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
     let spec = definition.get("spec")?;
-    let names = accepted_names(definition)?;
+    let names = spec.get("names")?;
     let word = |key: &str| text(names, &format!("/{key}")).to_owned();
-    let words = |key: &str| {
-        let list = names[key].as_array().into_iter().flatten();
-        list.filter_map(Value::as_str).map(str::to_owned).collect()
-    };
-    let storage = spec["versions"]
-        .as_array()?
-        .iter()
-        .find(|version| version["storage"] == true)?;
-    let served = spec["versions"]
-        .as_array()?
-        .iter()
-        .filter(|version| version["served"] == true);
+    let words = |key: &str| names[key].strings().map(str::to_owned).collect();
+    let all = || spec["versions"].items();
+    let storage = all().find(|version| version["storage"] == true)?;
+    let served = all().filter(|version| version["served"] == true);
     let mut versions: Vec<Version> = served.map(|of| version(of, &word("kind"))).collect();
     versions.stable_sort_by_key(|version| std::cmp::Reverse(priority(&version.name)));
     Some(Kind {
@@ -161,10 +153,6 @@ pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
         versions,
         storage: text(storage, "/name").to_owned(),
     })
-}
-
-fn accepted_names(definition: &Value) -> Option<&Value> {
-    definition.field("/spec/names")
 }
 
 fn version(of: &Value, kind: &str) -> Version {
@@ -254,11 +242,8 @@ fn type_of(schema: &Value) -> Type {
             by: match text(schema, "/x-kubernetes-list-type") {
                 "set" => By::Value,
                 "map" => {
-                    let keys = schema["x-kubernetes-list-map-keys"]
-                        .as_array()
-                        .into_iter()
-                        .flatten();
-                    By::Keys(keys.filter_map(Value::as_str).map(str::to_owned).collect())
+                    let keys = schema["x-kubernetes-list-map-keys"].strings();
+                    By::Keys(keys.map(str::to_owned).collect())
                 }
                 _ => By::Nothing,
             },
@@ -268,13 +253,8 @@ fn type_of(schema: &Value) -> Type {
             let free =
                 is("x-kubernetes-preserve-unknown-fields") || is("x-kubernetes-embedded-resource");
             let others = &schema["additionalProperties"];
-            let properties = schema["properties"].as_object().into_iter().flatten();
-            let required: Vec<&str> = schema["required"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .filter_map(Value::as_str)
-                .collect();
+            let properties = schema["properties"].entries();
+            let required: Vec<&str> = schema["required"].strings().collect();
             let field = |(name, of): (&String, &Value)| {
                 let field = Field {
                     of: type_of(of),

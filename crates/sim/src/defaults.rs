@@ -14,6 +14,13 @@ fn fill(value: &mut Value, defaults: Value) {
     }
 }
 
+fn fill_or_create(value: &mut Value, defaults: Value) {
+    if value.is_null() {
+        *value = json!({});
+    }
+    fill(value, defaults);
+}
+
 fn each(value: &mut Value, key: &str, f: impl Fn(&mut Value)) {
     let items = value.get_mut(key).and_then(Value::as_array_mut);
     items.into_iter().flatten().for_each(f);
@@ -97,12 +104,7 @@ fn secret(object: &mut Value) {
     let given = object
         .as_object_mut()
         .and_then(|map| map.remove("stringData"));
-    for (key, value) in given
-        .as_ref()
-        .and_then(Value::as_object)
-        .into_iter()
-        .flatten()
-    {
+    for (key, value) in given.unwrap_or_default().entries() {
         let bytes = value.as_str().unwrap_or_default().as_bytes().to_vec();
         object["data"][key] =
             serde_json::to_value(k8s_openapi::ByteString(bytes)).unwrap_or_default();
@@ -262,11 +264,7 @@ fn container(container: &mut Value) {
 fn request(container: &mut Value) {
     let limits = container.field("/resources/limits").cloned();
     if let Some(limits) = limits {
-        let requests = &mut container["resources"]["requests"];
-        if requests.is_null() {
-            *requests = json!({});
-        }
-        fill(requests, limits);
+        fill_or_create(&mut container["resources"]["requests"], limits);
     }
 }
 
@@ -281,7 +279,7 @@ pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
         "PersistentVolumeClaim" => object["status"] = json!({ "phase": "Pending" }),
         "Service" => allot_address(&mut object["spec"], number),
         "CustomResourceDefinition" => {
-            let versions = object["spec"]["versions"].as_array().into_iter().flatten();
+            let versions = object["spec"]["versions"].items();
             let mut stored = versions.filter(|version| version["storage"] == true);
             let stored = stored.next().map(|version| version["name"].clone());
             object["status"]["conditions"] = Value::Null;
@@ -296,16 +294,10 @@ pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
                 json!("1");
         }
         "Job" if object["spec"]["selector"].is_null() => {
-            let (uid, name) = (
-                object["metadata"]["uid"].clone(),
-                object["metadata"]["name"].clone(),
-            );
+            let [uid, name] = ["uid", "name"].map(|field| object["metadata"][field].clone());
             let labels = json!({ "batch.kubernetes.io/controller-uid": uid, "batch.kubernetes.io/job-name": name,
                 "controller-uid": uid, "job-name": name });
-            if object["spec"]["template"]["metadata"]["labels"].is_null() {
-                object["spec"]["template"]["metadata"]["labels"] = json!({});
-            }
-            fill(
+            fill_or_create(
                 &mut object["spec"]["template"]["metadata"]["labels"],
                 labels,
             );

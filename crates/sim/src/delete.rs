@@ -8,11 +8,11 @@ use windlass_cluster::clock;
 use crate::admission::Review;
 use crate::call::Query;
 use crate::conditions::condition;
-use crate::kinds::{Lookup, text};
+use crate::kinds::{Lookup, push, text};
 use crate::refusal::Refusal;
 use crate::selector::Selector;
 use crate::state::{At, CONTROLLER, State};
-use crate::store::{Stored, key};
+use crate::store::{Stored, key, namespaced_name};
 
 /// The finalizer that keeps an object until its dependents are deleted.
 pub(crate) const FOREGROUND: &str = "foregroundDeletion";
@@ -119,9 +119,7 @@ impl State {
         };
         self.review(at, &review)?;
         let going = going(at, &old, how);
-        let waits = going["metadata"]["finalizers"]
-            .as_array()
-            .is_some_and(|list| !list.is_empty());
+        let waits = going["metadata"]["finalizers"].items().len() > 0;
         if waits || at.kind.is("", "namespaces") {
             let same = Value::clone(&old) == going;
             let object = match same || how.dry_run {
@@ -160,19 +158,9 @@ impl State {
             .filter(|(_, object)| selector.matches(object));
         let found: Vec<Stored> = found.map(|(_, object)| Arc::clone(object)).collect();
         for object in &found {
-            let (namespace, name) = (
-                text(object, "/metadata/namespace"),
-                text(object, "/metadata/name"),
-            );
+            let (namespace, name) = namespaced_name(object);
             if self.store.get(at.kind, &key(namespace, name)).is_some() {
-                self.delete(
-                    &At {
-                        namespace,
-                        name,
-                        ..at.clone()
-                    },
-                    how,
-                )?;
+                self.delete(&at.named(namespace, name), how)?;
             }
         }
         Ok(found.iter().map(|object| Self::shown(at, object)).collect())
@@ -182,10 +170,7 @@ impl State {
 /// Returns the object marked for deletion, with its deletion timestamp and the propagation policy's finalizer.
 fn going(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     let mut object = old.clone();
-    let mut finalizers = object["metadata"]["finalizers"]
-        .as_array()
-        .cloned()
-        .unwrap_or_default();
+    let mut finalizers: Vec<_> = old["metadata"]["finalizers"].items().cloned().collect();
     let added = match &*how.policy {
         "Orphan" => Some(ORPHAN),
         "Foreground" => Some(FOREGROUND),
@@ -200,7 +185,7 @@ fn going(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     } else {
         object["metadata"]["finalizers"] = Value::Array(finalizers);
     }
-    if object.field("/metadata/deletionTimestamp").is_some() {
+    if object.is_terminating() {
         return object;
     }
     object["metadata"]["deletionTimestamp"] = json!(clock::now().to_string());
@@ -209,17 +194,8 @@ fn going(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     } else if object["kind"] == "CustomResourceDefinition" {
         let why =
             "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon";
-        let mut conditions = object["status"]["conditions"]
-            .as_array()
-            .cloned()
-            .unwrap_or_default();
-        conditions.push(condition(
-            "Terminating",
-            true,
-            "InstanceDeletionPending",
-            why,
-        ));
-        object["status"]["conditions"] = Value::Array(conditions);
+        let terminating = condition("Terminating", true, "InstanceDeletionPending", why);
+        push(&mut object["status"]["conditions"], terminating);
         return object;
     } else {
         object["metadata"]["deletionGracePeriodSeconds"] = json!(0);

@@ -1,7 +1,9 @@
 //! Serves discovery, `/version`, and the OpenAPI documents that kubectl reads.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
+use kube::core::GroupVersion;
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 
@@ -99,34 +101,25 @@ pub(crate) fn answer(kinds: &Kinds, path: &str) -> Result<Value, Refusal> {
 
 /// Returns the names of all API groups, in discovery order.
 fn groups(kinds: &Kinds) -> Vec<&str> {
-    let mut names: Vec<&str> = Vec::new();
-    for kind in kinds.all() {
-        if !names.contains(&&*kind.group) {
-            names.push(&kind.group);
-        }
-    }
-    names
+    distinct(kinds.all().map(|kind| &*kind.group).collect())
 }
 
 fn versions<'a>(kinds: &'a Kinds, group: &str) -> Vec<&'a str> {
-    let mut names: Vec<&str> = Vec::new();
-    for version in kinds
-        .all()
-        .filter(|kind| kind.group == group)
-        .flat_map(|kind| &kind.versions)
-    {
-        if !names.contains(&&*version.name) {
-            names.push(&version.name);
-        }
-    }
+    let of_group = kinds.all().filter(|kind| kind.group == group);
+    let versions = of_group.flat_map(|kind| &kind.versions);
+    distinct(versions.map(|version| &*version.name).collect())
+}
+
+/// Keeps the first occurrence of each name.
+fn distinct(mut names: Vec<&str>) -> Vec<&str> {
+    let mut seen = BTreeSet::new();
+    names.retain(|name| seen.insert(*name));
     names
 }
 
 /// Whether the server serves this version of an API group.
 pub(crate) fn has(kinds: &Kinds, group: &str, version: &str) -> bool {
-    kinds
-        .all()
-        .any(|kind| kind.group == group && kind.version(version).is_some())
+    !of_version(kinds, group, version).is_empty()
 }
 
 fn of_version<'a>(
@@ -225,11 +218,7 @@ fn resources(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal
             list.push(resource);
         }
     }
-    let at = if group.is_empty() {
-        version.to_owned()
-    } else {
-        format!("{group}/{version}")
-    };
+    let at = GroupVersion::gv(group, version).api_version();
     Ok(
         json!({ "kind": "APIResourceList", "apiVersion": "v1", "groupVersion": at, "resources": list }),
     )
@@ -239,16 +228,19 @@ fn documents(kinds: &Kinds) -> Value {
     let mut paths = Map::new();
     for group in groups(kinds) {
         for version in versions(kinds, group) {
-            let path = if group.is_empty() {
-                format!("api/{version}")
-            } else {
-                format!("apis/{group}/{version}")
-            };
+            let path = api_path(group, version);
             let url = format!("/openapi/v3/{path}");
             paths.insert(path, json!({ "serverRelativeURL": url }));
         }
     }
     json!({ "paths": paths })
+}
+
+fn api_path(group: &str, version: &str) -> String {
+    match group {
+        "" => format!("api/{version}"),
+        group => format!("apis/{group}/{version}"),
+    }
 }
 
 /// Builds the OpenAPI document of a group version. kubectl checks its PATCH parameters to find out whether the server
@@ -258,11 +250,7 @@ fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal>
     if found.is_empty() {
         return Err(Refusal::no_resource());
     }
-    let root = if group.is_empty() {
-        format!("/api/{version}")
-    } else {
-        format!("/apis/{group}/{version}")
-    };
+    let root = api_path(group, version);
     let (mut paths, mut schemas) = (Map::new(), schemas());
     for (kind, version) in found {
         let gvk = json!({ "group": group, "version": version.name, "kind": kind.kind });
@@ -277,7 +265,7 @@ fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal>
             .collect();
         let patch = json!({ "patch": { "x-kubernetes-group-version-kind": gvk, "parameters": parameters,
             "responses": { "200": { "description": "OK" } } } });
-        paths.insert(format!("{root}{scope}/{}/{{name}}", kind.plural), patch);
+        paths.insert(format!("/{root}{scope}/{}/{{name}}", kind.plural), patch);
         let (name, mut schema) = match (&version.type_, &version.custom) {
             (Type::Named(place), _) => {
                 let name = builtin::name_at(*place).to_owned();

@@ -15,10 +15,10 @@ pub(crate) struct Fields {
 }
 
 impl Fields {
-    /// Returns a set that contains only the root path.
-    pub(crate) fn itself() -> Self {
+    /// A set that holds only the root, or nothing.
+    pub(crate) fn leaf(member: bool) -> Self {
         Self {
-            member: true,
+            member,
             below: BTreeMap::new(),
         }
     }
@@ -54,10 +54,7 @@ impl Fields {
     }
 
     fn combined(&self, other: &Self, member: fn(bool, bool) -> bool, keep_alone: bool) -> Self {
-        let mut result = Self {
-            member: member(self.member, other.member),
-            below: BTreeMap::new(),
-        };
+        let mut result = Self::leaf(member(self.member, other.member));
         for (element, below) in &self.below {
             match other.below.get(element) {
                 Some(theirs) => {

@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use crate::kinds::Lookup;
+
 /// A top-level element of a parsed template.
 #[derive(Debug, PartialEq)]
 pub enum Piece {
@@ -141,7 +143,7 @@ pub fn print(template: &[Piece], object: &Value) -> String {
     template.iter().map(print).collect()
 }
 
-fn word(value: &Value) -> String {
+pub(crate) fn word(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         other => other.to_string(),
@@ -168,7 +170,7 @@ pub(crate) fn find<'a>(steps: &[Step], object: &'a Value) -> Vec<&'a Value> {
                             let at = path.iter().try_fold(*item, |at, name| at.get(name));
                             at.and_then(Value::as_str) == Some(wanted)
                         };
-                        let items = value.as_array().into_iter().flatten();
+                        let items = value.items();
                         items.filter(is_it).collect()
                     }
                 }

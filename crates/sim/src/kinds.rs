@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kube::core::GroupVersion;
 use kube_cel::CompiledSchema;
 use serde_json::Value;
 
@@ -109,10 +110,7 @@ impl Kind {
     }
 
     pub(crate) fn api_version(&self, version: &str) -> String {
-        match &*self.group {
-            "" => version.to_owned(),
-            group => format!("{group}/{version}"),
-        }
+        GroupVersion::gv(&self.group, version).api_version()
     }
 
     pub(crate) fn version(&self, name: &str) -> Option<&Version> {
@@ -128,10 +126,23 @@ impl Kind {
     }
 }
 
-/// A faster alternative to `Value::pointer`, which unescapes and copies every segment.
+/// Accessors for untyped objects.
 pub(crate) trait Lookup {
     /// Returns the value at a path such as `/metadata/name`. List indexes and `~` escapes are not supported.
+    /// It is faster than `Value::pointer`, which unescapes and copies every segment.
     fn field(&self, path: &str) -> Option<&Value>;
+    /// The items of a list. Any other value has none.
+    fn items(&self) -> std::slice::Iter<'_, Value>;
+    /// The entries of a map. Any other value has none.
+    fn entries(&self) -> impl Iterator<Item = (&String, &Value)>;
+
+    fn strings(&self) -> impl Iterator<Item = &str> {
+        self.items().filter_map(Value::as_str)
+    }
+
+    fn is_terminating(&self) -> bool {
+        self.field("/metadata/deletionTimestamp").is_some()
+    }
 }
 
 impl Lookup for Value {
@@ -139,6 +150,19 @@ impl Lookup for Value {
         let mut words = path.split('/').skip(1);
         words.try_fold(self, |value, word| value.as_object()?.get(word))
     }
+
+    fn items(&self) -> std::slice::Iter<'_, Value> {
+        self.as_array().map_or(&[][..], Vec::as_slice).iter()
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (&String, &Value)> {
+        self.as_object().into_iter().flatten()
+    }
+}
+
+/// Appends an item to a list, which may be missing.
+pub(crate) fn push(list: &mut Value, item: Value) {
+    *list = list.items().cloned().chain([item]).collect();
 }
 
 /// Returns the string at a path such as `/metadata/name`, or an empty string if there is none. List indexes and `~`

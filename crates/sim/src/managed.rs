@@ -56,13 +56,7 @@ impl Manager {
     }
 
     fn of_json(entry: &Value) -> Option<Self> {
-        let text = |key: &str| {
-            entry
-                .get(key)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-                .to_owned()
-        };
+        let text = |key: &str| entry[key].as_str().unwrap_or_default().to_owned();
         Some(Self {
             name: text("manager"),
             operation: match &*text("operation") {

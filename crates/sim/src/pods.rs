@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use crate::conditions::condition;
-use crate::kinds::text;
+use crate::kinds::{Lookup, text};
 use crate::state::State;
 use crate::store::{Place, key};
 
@@ -47,10 +47,7 @@ impl State {
             self.make("apps", "controllerrevisions", history);
         }
         let name = format!("{revision}-0");
-        let place = Place {
-            resource: "pods".to_owned(),
-            key: key(text(workload, "/metadata/namespace"), &name),
-        };
+        let place = Place::new("pods", key(text(workload, "/metadata/namespace"), &name));
         (pod["metadata"]["name"], pod["spec"]) = (json!(name), template["spec"].clone());
         self.make("", "pods", pod);
         let status = self.status_of_pod(&template["spec"], obstacle);
@@ -74,7 +71,7 @@ impl State {
             let verdict = condition("PodScheduled", false, "Unschedulable", &message);
             return json!({ "phase": "Pending", "conditions": [verdict] });
         }
-        let containers = spec["containers"].as_array().into_iter().flatten();
+        let containers = spec["containers"].items();
         let statuses = containers.map(|container| {
             let image = text(container, "/image");
             let reason = match self.workloads.missing_images.contains(image) {

@@ -70,6 +70,10 @@ impl Cause {
     pub(crate) fn forbidden(field: impl Into<String>, why: &str) -> Self {
         Self::new("FieldValueForbidden", field, format!("Forbidden: {why}"))
     }
+
+    fn to_json(&self) -> Value {
+        json!({ "reason": self.reason, "message": self.message, "field": self.field })
+    }
 }
 
 impl Refusal {
@@ -80,6 +84,10 @@ impl Refusal {
             message: message.into(),
             details: Value::Null,
         }
+    }
+
+    fn with_details(self, details: Value) -> Self {
+        Self { details, ..self }
     }
 
     fn about(kind: &Kind, name: &str) -> Value {
@@ -112,32 +120,17 @@ impl Refusal {
     /// The resource or path does not exist.
     pub(crate) fn no_resource() -> Self {
         let message = "the server could not find the requested resource";
-        Self {
-            details: json!({}),
-            ..Self::new(404, "NotFound", message)
-        }
+        Self::new(404, "NotFound", message).with_details(json!({}))
     }
 
     pub(crate) fn not_found(kind: &Kind, name: &str) -> Self {
-        Self {
-            details: Self::about(kind, name),
-            ..Self::new(
-                404,
-                "NotFound",
-                format!("{} {name:?} not found", kind.resource()),
-            )
-        }
+        let message = format!("{} {name:?} not found", kind.resource());
+        Self::new(404, "NotFound", message).with_details(Self::about(kind, name))
     }
 
     pub(crate) fn already_exists(kind: &Kind, name: &str) -> Self {
-        Self {
-            details: Self::about(kind, name),
-            ..Self::new(
-                409,
-                "AlreadyExists",
-                format!("{} {name:?} already exists", kind.resource()),
-            )
-        }
+        let message = format!("{} {name:?} already exists", kind.resource());
+        Self::new(409, "AlreadyExists", message).with_details(Self::about(kind, name))
     }
 
     pub(crate) fn conflict(kind: &Kind, name: &str, why: &str) -> Self {
@@ -145,10 +138,7 @@ impl Refusal {
             "Operation cannot be fulfilled on {} {name:?}: {why}",
             kind.resource()
         );
-        Self {
-            details: Self::about(kind, name),
-            ..Self::new(409, "Conflict", message)
-        }
+        Self::new(409, "Conflict", message).with_details(Self::about(kind, name))
     }
 
     /// The object has changed since it was read.
@@ -159,10 +149,8 @@ impl Refusal {
 
     /// A server-side apply conflicts with other field managers.
     pub(crate) fn apply_conflict(message: String, causes: &[Cause]) -> Self {
-        Self {
-            details: json!({ "causes": causes.iter().map(Cause::to_json).collect::<Vec<_>>() }),
-            ..Self::new(409, "Conflict", message)
-        }
+        let causes: Value = causes.iter().map(Cause::to_json).collect();
+        Self::new(409, "Conflict", message).with_details(json!({ "causes": causes }))
     }
 
     pub(crate) fn forbidden(kind: &Kind, name: &str, why: &str, causes: &[Cause]) -> Self {
@@ -171,10 +159,7 @@ impl Refusal {
         if !causes.is_empty() {
             details["causes"] = causes.iter().map(Cause::to_json).collect();
         }
-        Self {
-            details,
-            ..Self::new(403, "Forbidden", message)
-        }
+        Self::new(403, "Forbidden", message).with_details(details)
     }
 
     /// RBAC does not allow the user's action.
@@ -208,10 +193,7 @@ impl Refusal {
                 details[field] = json!(value);
             }
         }
-        Self {
-            details,
-            ..Self::new(403, "Forbidden", message)
-        }
+        Self::new(403, "Forbidden", message).with_details(details)
     }
 
     /// A ValidatingAdmissionPolicy denied the request.
@@ -242,10 +224,7 @@ impl Refusal {
         let mut details = Self::about(kind, name);
         details["kind"] = json!(kind.kind);
         details["causes"] = causes.iter().map(Cause::to_json).collect();
-        Self {
-            details,
-            ..Self::new(422, "Invalid", format!("{of} {name:?} is invalid: {told}"))
-        }
+        Self::new(422, "Invalid", format!("{of} {name:?} is invalid: {told}")).with_details(details)
     }
 
     pub(crate) fn bad_request(message: impl Into<String>) -> Self {
@@ -260,17 +239,11 @@ impl Refusal {
     /// A server-side apply lacks the `fieldManager` parameter.
     pub(crate) fn no_manager() -> Self {
         let cause = Cause::required("fieldManager", "is required for apply patch");
-        Self {
-            details: json!({ "group": "meta.k8s.io", "kind": "PatchOptions", "causes": [cause.to_json()] }),
-            ..Self::new(
-                422,
-                "Invalid",
-                format!(
-                    "PatchOptions.meta.k8s.io \"\" is invalid: fieldManager: {}",
-                    cause.message
-                ),
-            )
-        }
+        let why = &cause.message;
+        let message = format!("PatchOptions.meta.k8s.io \"\" is invalid: fieldManager: {why}");
+        let details =
+            json!({ "group": "meta.k8s.io", "kind": "PatchOptions", "causes": [cause.to_json()] });
+        Self::new(422, "Invalid", message).with_details(details)
     }
 
     /// An update of a custom resource lacks a resourceVersion.
@@ -280,14 +253,8 @@ impl Refusal {
         let text = format!("{}: {}", cause.field, cause.message);
         let mut details = Self::about(kind, name);
         details["causes"] = json!([cause.to_json()]);
-        Self {
-            details,
-            ..Self::new(
-                422,
-                "Invalid",
-                format!("{} {name:?} is invalid: {text}", kind.resource()),
-            )
-        }
+        let message = format!("{} {name:?} is invalid: {text}", kind.resource());
+        Self::new(422, "Invalid", message).with_details(details)
     }
 
     /// The UID or resourceVersion precondition of a delete does not match.
@@ -298,30 +265,18 @@ impl Refusal {
         );
         let mut details = Self::about(kind, name);
         details["kind"] = json!(kind.kind);
-        Self {
-            details,
-            ..Self::new(409, "Conflict", message)
-        }
+        Self::new(409, "Conflict", message).with_details(details)
     }
 
     /// A JSON patch can't be applied to the object.
     pub(crate) fn unfit_patch() -> Self {
-        Self {
-            details: json!({}),
-            ..Self::new(
-                422,
-                "Invalid",
-                "the server rejected our request due to an error in our request",
-            )
-        }
+        let message = "the server rejected our request due to an error in our request";
+        Self::new(422, "Invalid", message).with_details(json!({}))
     }
 
     pub(crate) fn method_not_allowed() -> Self {
         let message = "the server does not allow this method on the requested resource";
-        Self {
-            details: json!({}),
-            ..Self::new(405, "MethodNotAllowed", message)
-        }
+        Self::new(405, "MethodNotAllowed", message).with_details(json!({}))
     }
 
     pub(crate) fn unsupported_media(of: &str) -> Self {
@@ -364,11 +319,5 @@ impl Refusal {
             status["details"] = self.details.clone();
         }
         status
-    }
-}
-
-impl Cause {
-    fn to_json(&self) -> Value {
-        json!({ "reason": self.reason, "message": self.message, "field": self.field })
     }
 }

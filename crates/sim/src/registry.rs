@@ -7,7 +7,7 @@ use windlass_api::collections::StableSort;
 use crate::builtin;
 use crate::kinds::Kind;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Kinds {
     custom: Vec<Arc<Kind>>,
     /// The cached aggregated discovery documents for `/apis` and `/api`.
@@ -15,13 +15,6 @@ pub(crate) struct Kinds {
 }
 
 impl Kinds {
-    pub(crate) fn new() -> Self {
-        Self {
-            custom: Vec::new(),
-            told: Default::default(),
-        }
-    }
-
     /// Returns a cached aggregated discovery document, and builds it on first use.
     pub(crate) fn told(&self, core: bool, make: impl FnOnce() -> String) -> String {
         let [others, own] = &self.told;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::action::Action;
-use crate::kinds::text;
+use crate::kinds::{Lookup, text};
 use crate::refusal::Refusal;
 use crate::state::State;
 
@@ -30,26 +30,24 @@ pub(crate) fn groups(user: &str) -> Vec<String> {
     groups
 }
 
-fn words<'a>(value: &'a Value, field: &str) -> impl Iterator<Item = &'a str> {
-    let list = value[field].as_array().into_iter().flatten();
-    list.filter_map(Value::as_str)
-}
-
 fn allows(rule: &Value, action: &Action) -> bool {
-    let has =
-        |field: &str, wanted: &str| words(rule, field).any(|word| word == "*" || word == wanted);
+    let has = |field: &str, wanted: &str| {
+        rule[field]
+            .strings()
+            .any(|word| word == "*" || word == wanted)
+    };
     let part = action.resource.split_once('/').map(|(_, part)| part);
     let is_any = |word: &str| part.is_some_and(|part| word.strip_prefix("*/") == Some(part));
-    let mut names = words(rule, "resourceNames").peekable();
+    let mut names = rule["resourceNames"].strings().peekable();
     has("verbs", &action.verb)
         && has("apiGroups", &action.group)
-        && (has("resources", &action.resource) || words(rule, "resources").any(is_any))
+        && (has("resources", &action.resource) || rule["resources"].strings().any(is_any))
         && (names.peek().is_none() || names.any(|name| name == action.name))
 }
 
 /// Whether a binding's subjects include the user or one of the user's groups.
 fn binds(binding: &Value, user: &str, groups: &[String]) -> bool {
-    let mut subjects = binding["subjects"].as_array().into_iter().flatten();
+    let mut subjects = binding["subjects"].items();
     subjects.any(|subject| {
         let name = text(subject, "/name");
         match text(subject, "/kind") {

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::kinds::text;
 use crate::refusal::{Cause, Refusal};
+use crate::selector::label_pairs;
 use crate::state::At;
 
 /// Returns the JSON pointers to the desired replicas, the current replicas and the selector.
@@ -43,12 +44,7 @@ pub(crate) fn of(at: &At<'_>, object: &Value) -> Value {
         scale["spec"]["replicas"] = wanted.clone();
     }
     let selector = match object.pointer(&selector) {
-        Some(Value::Object(labels)) => {
-            let labels = labels
-                .iter()
-                .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()));
-            labels.collect::<Vec<_>>().join(",")
-        }
+        Some(labels @ Value::Object(_)) => label_pairs(labels).join(","),
         Some(Value::String(selector)) => selector.clone(),
         _ => String::new(),
     };

@@ -42,11 +42,8 @@ impl Selector {
                         (key, value.trim_start_matches('='), true)
                     }
                 };
-                if !["metadata.name", "metadata.namespace"].contains(&key)
-                    && !selectable.contains(&key)
-                {
-                    let mut known = vec!["metadata.name", "metadata.namespace"];
-                    known.extend(selectable);
+                let known = [&["metadata.name", "metadata.namespace"], selectable].concat();
+                if !known.contains(&key) {
                     let known: Vec<String> =
                         known.iter().map(|field| format!("{field:?}")).collect();
                     let known = known.join(", ");
@@ -71,13 +68,10 @@ impl Selector {
             let value = labels
                 .and_then(|labels| labels.get(&requirement.key))
                 .and_then(Value::as_str);
+            let is_in = |values: &[String]| values.iter().any(|other| Some(&**other) == value);
             match &requirement.test {
-                Test::In(values) => {
-                    value.is_some_and(|value| values.iter().any(|other| other == value))
-                }
-                Test::NotIn(values) => {
-                    !value.is_some_and(|value| values.iter().any(|other| other == value))
-                }
+                Test::In(values) => is_in(values),
+                Test::NotIn(values) => !is_in(values),
                 Test::Exists => value.is_some(),
                 Test::Absent => value.is_none(),
             }
@@ -114,6 +108,12 @@ fn split(text: &str) -> Vec<String> {
         .map(|part| part.trim().to_owned())
         .filter(|part| !part.is_empty())
         .collect()
+}
+
+/// Formats each label as `key=value`.
+pub(crate) fn label_pairs(labels: &Value) -> Vec<String> {
+    let pair = |(key, value): (_, &Value)| format!("{key}={}", value.as_str().unwrap_or_default());
+    labels.entries().map(pair).collect()
 }
 
 fn requirement(part: &str) -> Option<Requirement> {

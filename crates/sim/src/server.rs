@@ -108,9 +108,7 @@ impl Reply {
             warnings: Vec::new(),
         }
     }
-}
 
-impl Reply {
     fn respond(self) -> Response<Answer> {
         let body = Answer::Whole(Some(Bytes::from(self.text)));
         respond(self.code, body, self.type_, &self.warnings)

@@ -169,7 +169,16 @@ impl Written {
     }
 }
 
-impl At<'_> {
+impl<'a> At<'a> {
+    /// The same resource, for another object.
+    pub(crate) fn named(&self, namespace: &'a str, name: &'a str) -> Self {
+        Self {
+            namespace,
+            name,
+            ..self.clone()
+        }
+    }
+
     pub(crate) fn key(&self) -> String {
         key(self.namespace, self.name)
     }
@@ -217,7 +226,7 @@ impl State {
     pub(crate) fn new() -> Self {
         Self {
             store: Store::default(),
-            kinds: Kinds::new(),
+            kinds: Kinds::default(),
             signals: Signals::default(),
             tokens: BTreeMap::new(),
             workloads: Workloads::default(),

@@ -24,6 +24,13 @@ pub(crate) struct Place {
     pub(crate) key: String,
 }
 
+impl Place {
+    pub(crate) fn new(resource: impl Into<String>, key: impl Into<String>) -> Self {
+        let (resource, key) = (resource.into(), key.into());
+        Self { resource, key }
+    }
+}
+
 /// One change of an object. `old` is `None` for a creation, and `new` is `None` for a deletion.
 #[derive(Debug)]
 pub(crate) struct Event {
@@ -83,21 +90,19 @@ pub(crate) fn key(namespace: &str, name: &str) -> String {
 }
 
 pub(crate) fn key_of(object: &Value) -> String {
-    key(
-        text(object, "/metadata/namespace"),
-        text(object, "/metadata/name"),
-    )
+    let (namespace, name) = namespaced_name(object);
+    key(namespace, name)
+}
+
+pub(crate) fn namespaced_name(object: &Value) -> (&str, &str) {
+    let metadata = &object["metadata"];
+    (text(metadata, "/namespace"), text(metadata, "/name"))
 }
 
 /// Returns the UIDs in an object's owner references.
 pub(crate) fn owners(object: &Value) -> impl Iterator<Item = &str> {
-    let owners = object
-        .field("/metadata/ownerReferences")
-        .and_then(Value::as_array);
-    owners
-        .into_iter()
-        .flatten()
-        .map(|owner| text(owner, "/uid"))
+    let owners = object["metadata"]["ownerReferences"].items();
+    owners.map(|owner| text(owner, "/uid"))
 }
 
 impl Store {
@@ -119,11 +124,7 @@ impl Store {
         resource: &str,
         namespace: &str,
     ) -> impl Iterator<Item = (&String, &Stored)> {
-        let from = if namespace.is_empty() {
-            String::new()
-        } else {
-            format!("{namespace}/")
-        };
+        let from = key(namespace, "");
         let table = self.tables.get(resource);
         let objects = table.into_iter().flat_map({
             let from = from.clone();
@@ -134,13 +135,8 @@ impl Store {
 
     pub(crate) fn everything(&self) -> impl Iterator<Item = (Place, &Stored)> {
         self.tables.iter().flat_map(|(resource, table)| {
-            table.objects.iter().map(move |(key, object)| {
-                let place = Place {
-                    resource: resource.clone(),
-                    key: key.clone(),
-                };
-                (place, object)
-            })
+            let objects = table.objects.iter();
+            objects.map(move |(key, object)| (Place::new(resource, key), object))
         })
     }
 
@@ -150,24 +146,11 @@ impl Store {
         resource: &str,
         revision: u64,
     ) -> Option<BTreeMap<String, Stored>> {
-        if revision < self.compacted(resource) {
-            return None;
-        }
-        let Some(table) = self.tables.get(resource) else {
-            return Some(BTreeMap::new());
-        };
-        let mut objects = table.objects.clone();
-        for event in table
-            .log
-            .iter()
-            .rev()
-            .take_while(|event| event.revision > revision)
-        {
-            let key = event
-                .new
-                .as_ref()
-                .or(event.old.as_ref())
-                .map(|object| key_of(object))?;
+        let events = self.since(resource, revision)?;
+        let table = self.tables.get(resource);
+        let mut objects = table.map(|table| table.objects.clone()).unwrap_or_default();
+        for event in events.iter().rev() {
+            let key = key_of(event.new.as_ref().or(event.old.as_ref())?);
             match &event.old {
                 Some(old) => drop(objects.insert(key, Arc::clone(old))),
                 None => drop(objects.remove(&key)),
@@ -231,10 +214,7 @@ impl Store {
     }
 
     fn index(&mut self, resource: &str, key: &str, old: Option<&Value>, new: Option<&Value>) {
-        let place = Place {
-            resource: resource.to_owned(),
-            key: key.to_owned(),
-        };
+        let place = Place::new(resource, key);
         let uid =
             |object: Option<&Value>| object.map(|object| text(object, "/metadata/uid").to_owned());
         let (before, after) = (uid(old), uid(new));

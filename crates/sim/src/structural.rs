@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 
 use regex::Regex;
 use serde_json::{Map, Value};
+use windlass_api::text::agree;
 
+use crate::jsonpath;
+use crate::kinds::Lookup;
 use crate::refusal::Cause;
 
 /// Fields that every object may have, even if its schema omits them.
@@ -40,11 +43,7 @@ pub(crate) fn prune(
                 return true;
             }
             let path = join(path, key);
-            match schema
-                .get("properties")
-                .and_then(|known| known.get(key))
-                .or(others)
-            {
+            match schema["properties"].get(key).or(others) {
                 Some(Value::Bool(allowed)) => *allowed,
                 Some(schema) => {
                     prune(schema, value, &path, false, unknown);
@@ -72,9 +71,7 @@ pub(crate) fn prune(
 pub(crate) fn default(schema: &Value, value: &mut Value) {
     match value {
         Value::Object(map) => {
-            let others = schema
-                .get("additionalProperties")
-                .filter(|others| others.is_object());
+            let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
             let known = schema.get("properties").and_then(Value::as_object);
             let of = |key: &str| known.and_then(|known| known.get(key)).or(others);
             map.retain(|key, value| {
@@ -180,11 +177,7 @@ fn check_enum(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>
     if allowed.contains(value) {
         return;
     }
-    let texts = allowed.iter().map(|value| match value {
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    });
-    let texts: Vec<String> = texts.collect();
+    let texts: Vec<String> = allowed.iter().map(jsonpath::word).collect();
     causes.push(Cause::not_supported(path, value, &texts));
 }
 
@@ -207,12 +200,7 @@ fn check_map(
     path: &str,
     causes: &mut Vec<Cause>,
 ) {
-    let required = schema
-        .get("required")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten();
-    for key in required.filter_map(Value::as_str) {
+    for key in schema["required"].strings() {
         if !map.contains_key(key) {
             causes.push(Cause::required(join(path, key), ""));
         }
@@ -228,11 +216,9 @@ fn check_map(
         let why = format!("should have at least {least} properties");
         body(path, &Value::Object(map.clone()), &why, causes);
     }
-    let others = schema
-        .get("additionalProperties")
-        .filter(|others| others.is_object());
+    let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
     for (key, value) in map {
-        let known = schema.get("properties").and_then(|known| known.get(key));
+        let known = schema["properties"].get(key);
         if let Some(schema) = known.or(others) {
             let old = old.and_then(|old| old.get(key));
             validate(schema, value, old, &join(path, key), causes);
@@ -241,7 +227,7 @@ fn check_map(
 }
 
 fn too_many(path: &str, found: usize, most: usize) -> Cause {
-    let items = if most == 1 { "item" } else { "items" };
+    let items = agree(most, "item", "items");
     let message = format!("Too many: {found}: must have at most {most} {items}");
     Cause::new("FieldValueTooMany", path, message)
 }
@@ -264,17 +250,9 @@ fn check_list(
         let why = format!("should have at least {least} items");
         body(path, &Value::Array(items.to_vec()), &why, causes);
     }
-    let keys: Vec<&str> = match schema
-        .get("x-kubernetes-list-map-keys")
-        .and_then(Value::as_array)
-    {
-        Some(keys) => keys.iter().filter_map(Value::as_str).collect(),
-        None => Vec::new(),
-    };
+    let keys: Vec<&str> = schema["x-kubernetes-list-map-keys"].strings().collect();
     let same = |a: &Value, b: &Value| keys.iter().all(|key| a.get(key) == b.get(key));
-    let is_set = schema
-        .get("x-kubernetes-list-type")
-        .is_some_and(|type_| type_ == "set");
+    let is_set = schema["x-kubernetes-list-type"] == "set";
     let old = old.and_then(Value::as_array);
     for (place, item) in items.iter().enumerate() {
         let path = format!("{path}[{place}]");
@@ -331,7 +309,7 @@ fn check_text(schema: &Value, text: &str, path: &str, causes: &mut Vec<Cause>) {
     if let Some(most) = count(schema, "maxLength")
         && length > most
     {
-        let bytes = if most == 1 { "byte" } else { "bytes" };
+        let bytes = agree(most, "byte", "bytes");
         let message = format!("Too long: may not be more than {most} {bytes}");
         causes.push(Cause::new("FieldValueTooLong", path, message));
         return;
@@ -353,11 +331,7 @@ fn check_text(schema: &Value, text: &str, path: &str, causes: &mut Vec<Cause>) {
     {
         body(path, &value, &format!("should match '{pattern}'"), causes);
     }
-    if schema
-        .get("format")
-        .is_some_and(|format| format == "date-time")
-        && text.parse::<jiff::Timestamp>().is_err()
-    {
+    if schema["format"] == "date-time" && text.parse::<jiff::Timestamp>().is_err() {
         let message =
             format!("Invalid value: {value}: {path} in body must be of type date-time: {value}");
         causes.push(Cause::new("FieldValueInvalid", path, message));
@@ -368,27 +342,20 @@ fn check_number(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Caus
     let Some(number) = value.as_f64() else {
         return;
     };
-    let limit = |key: &str| schema.get(key).and_then(Value::as_f64);
+    let limit = |key: &str| schema[key].as_f64();
+    let or_equal = |exclusive| if exclusive { "" } else { " or equal to" };
     if let Some(least) = limit("minimum") {
         let exclusive = is(schema, "exclusiveMinimum");
         if number < least || exclusive && number <= least {
-            let words = if exclusive {
-                "greater than"
-            } else {
-                "greater than or equal to"
-            };
-            body(path, value, &format!("should be {words} {least}"), causes);
+            let why = format!("should be greater than{} {least}", or_equal(exclusive));
+            body(path, value, &why, causes);
         }
     }
     if let Some(most) = limit("maximum") {
         let exclusive = is(schema, "exclusiveMaximum");
         if number > most || exclusive && number >= most {
-            let words = if exclusive {
-                "less than"
-            } else {
-                "less than or equal to"
-            };
-            body(path, value, &format!("should be {words} {most}"), causes);
+            let why = format!("should be less than{} {most}", or_equal(exclusive));
+            body(path, value, &why, causes);
         }
     }
 }
@@ -400,9 +367,8 @@ fn check_alternatives(schema: &Value, value: &Value, path: &str, causes: &mut Ve
         causes.is_empty()
     };
     let list = |key: &str| schema.get(key).and_then(Value::as_array);
-    if let Some(all) = list("allOf") {
-        all.iter()
-            .for_each(|schema| validate(schema, value, None, path, causes));
+    for schema in schema["allOf"].items() {
+        validate(schema, value, None, path, causes);
     }
     let shown = Value::from("");
     if list("anyOf").is_some_and(|any| !any.iter().any(fits)) {

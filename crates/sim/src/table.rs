@@ -4,8 +4,10 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 
+use self::Cell::{Field, Number, Of};
 use crate::jsonpath;
-use crate::kinds::text;
+use crate::kinds::{Lookup, text};
+use crate::selector::label_pairs;
 use crate::state::At;
 use crate::store::Stored;
 
@@ -20,20 +22,20 @@ struct Column {
 
 enum Cell {
     Of(fn(&Value) -> Value),
+    /// The value at a JSON pointer.
+    Field(&'static str),
+    /// The number at a JSON pointer, or 0.
+    Number(&'static str),
     Path(String),
 }
 
-fn column(name: &str, type_: &str, priority: i64, cell: fn(&Value) -> Value) -> Column {
+fn column(name: &str, type_: &str, priority: i64, cell: Cell) -> Column {
     Column {
         name: name.to_owned(),
         type_: type_.to_owned(),
-        format: if name == "Name" {
-            "name".to_owned()
-        } else {
-            String::new()
-        },
+        format: if name == "Name" { "name" } else { "" }.to_owned(),
         priority,
-        cell: Cell::Of(cell),
+        cell,
     }
 }
 
@@ -53,7 +55,9 @@ pub(crate) fn table(at: &At<'_>, objects: &[Stored], metadata: &Value, with_head
 
 fn row(columns: &[Column], object: &Value) -> Value {
     let cells = columns.iter().map(|column| match &column.cell {
-        Cell::Of(cell) => cell(object),
+        Of(cell) => cell(object),
+        Field(pointer) => object.pointer(pointer).cloned().unwrap_or_default(),
+        Number(pointer) => json!(number(object, pointer)),
         Cell::Path(path) => custom(path, &column.type_, object),
     });
     json!({ "cells": cells.collect::<Vec<_>>(),
@@ -61,14 +65,14 @@ fn row(columns: &[Column], object: &Value) -> Value {
 }
 
 fn columns(at: &At<'_>) -> Vec<Column> {
-    let name = column("Name", "string", 0, name);
+    let name = column("Name", "string", 0, Field("/metadata/name"));
     let Some(custom) = &at.version.custom else {
         return std::iter::once(name)
             .chain(builtin(&at.kind.group, &at.kind.plural))
             .collect();
     };
     let Some(columns) = custom.columns.as_array() else {
-        return vec![name, column("Age", "date", 0, age)];
+        return vec![name, column("Age", "date", 0, Of(age))];
     };
     let given = columns.iter().map(|column| Column {
         name: text(column, "/name").to_owned(),
@@ -99,10 +103,6 @@ fn custom(path: &str, type_: &str, object: &Value) -> Value {
         ("string", Value::String(_)) | ("integer" | "number" | "boolean", _) => found.clone(),
         _ => json!(found.to_string()),
     }
-}
-
-fn name(object: &Value) -> Value {
-    object["metadata"]["name"].clone()
 }
 
 fn age(object: &Value) -> Value {
@@ -145,10 +145,7 @@ fn number(object: &Value, pointer: &str) -> i64 {
 }
 
 fn of_all(object: &Value, field: &str) -> Value {
-    let containers = object["spec"]["template"]["spec"]["containers"]
-        .as_array()
-        .into_iter()
-        .flatten();
+    let containers = object["spec"]["template"]["spec"]["containers"].items();
     let all: Vec<&str> = containers
         .map(|container| text(container, &format!("/{field}")))
         .collect();
@@ -157,24 +154,16 @@ fn of_all(object: &Value, field: &str) -> Value {
 
 fn selector(object: &Value) -> Value {
     let selector = &object["spec"]["selector"];
-    let labels = selector.get("matchLabels").unwrap_or(selector).as_object();
-    let pairs = labels
-        .into_iter()
-        .flatten()
-        .map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()));
-    let pairs: Vec<String> = pairs.collect();
-    json!(if pairs.is_empty() {
-        "<none>".to_owned()
-    } else {
-        pairs.join(",")
-    })
+    let labels = selector.get("matchLabels").unwrap_or(selector);
+    list_or_none(&label_pairs(labels))
 }
 
 fn of_template() -> [Column; 3] {
+    let (names, images) = (|it: &_| of_all(it, "name"), |it: &_| of_all(it, "image"));
     [
-        column("Containers", "string", 1, |object| of_all(object, "name")),
-        column("Images", "string", 1, |object| of_all(object, "image")),
-        column("Selector", "string", 1, selector),
+        column("Containers", "string", 1, Of(names)),
+        column("Images", "string", 1, Of(images)),
+        column("Selector", "string", 1, Of(selector)),
     ]
 }
 
@@ -200,12 +189,14 @@ fn job_duration(object: &Value) -> Value {
     }))
 }
 
-fn ready(object: &Value, wanted: &str) -> Value {
-    json!(format!(
-        "{}/{}",
-        number(object, "/status/readyReplicas"),
-        number(object, wanted)
-    ))
+fn ready(object: &Value) -> Value {
+    let ready = number(object, "/status/readyReplicas");
+    json!(format!("{ready}/{}", number(object, "/spec/replicas")))
+}
+
+fn completions(object: &Value) -> Value {
+    let wanted = number(object, "/spec/completions");
+    json!(format!("{}/{wanted}", number(object, "/status/succeeded")))
 }
 
 fn count(object: &Value, fields: &[&str]) -> Value {
@@ -217,102 +208,61 @@ fn count(object: &Value, fields: &[&str]) -> Value {
 
 /// Returns the columns of a built-in kind, except for Name.
 fn builtin(group: &str, plural: &str) -> Vec<Column> {
-    let age = || column("Age", "string", 0, age);
+    let string = |name, cell| column(name, "string", 0, cell);
+    let integer = |name, pointer| column(name, "integer", 0, Number(pointer));
+    let age = || string("Age", Of(age));
+    let workload = |own: [Column; 3]| own.into_iter().chain([age()]).chain(of_template());
     match (group, plural) {
-        ("", "namespaces") => vec![
-            column("Status", "string", 0, |object| {
-                object["status"]["phase"].clone()
-            }),
-            age(),
-        ],
+        ("", "namespaces") => vec![string("Status", Field("/status/phase")), age()],
         ("", "configmaps") => vec![
-            column("Data", "string", 0, |object| {
-                count(object, &["data", "binaryData"])
-            }),
+            string("Data", Of(|it| count(it, &["data", "binaryData"]))),
             age(),
         ],
         ("", "secrets") => vec![
-            column("Type", "string", 0, |object| object["type"].clone()),
-            column("Data", "string", 0, |object| count(object, &["data"])),
+            string("Type", Field("/type")),
+            string("Data", Of(|it| count(it, &["data"]))),
             age(),
         ],
         ("", "services") => vec![
-            column("Type", "string", 0, |object| object["spec"]["type"].clone()),
-            column("Cluster-IP", "string", 0, |object| {
-                or_none(&object["spec"]["clusterIP"])
-            }),
-            column("External-IP", "string", 0, |object| {
-                or_none(&object["spec"]["externalName"])
-            }),
-            column("Port(s)", "string", 0, ports),
+            string("Type", Field("/spec/type")),
+            string("Cluster-IP", Of(|it| or_none(&it["spec"]["clusterIP"]))),
+            string("External-IP", Of(|it| or_none(&it["spec"]["externalName"]))),
+            string("Port(s)", Of(ports)),
             age(),
-            column("Selector", "string", 1, selector),
+            column("Selector", "string", 1, Of(selector)),
         ],
         ("", "nodes") => vec![
-            column("Status", "string", 0, |_| json!("Ready")),
-            column("Roles", "string", 0, |_| json!("<none>")),
+            string("Status", Of(|_| json!("Ready"))),
+            string("Roles", Of(|_| json!("<none>"))),
             age(),
-            column("Version", "string", 0, |object| {
-                object["status"]["nodeInfo"]["kubeletVersion"].clone()
-            }),
+            string("Version", Field("/status/nodeInfo/kubeletVersion")),
         ],
         ("" | "events.k8s.io", "events") => events(),
-        ("apps", "deployments") => [
-            column("Ready", "string", 0, |object| {
-                ready(object, "/spec/replicas")
-            }),
-            column("Up-to-date", "string", 0, |object| {
-                json!(number(object, "/status/updatedReplicas"))
-            }),
-            column("Available", "string", 0, |object| {
-                json!(number(object, "/status/availableReplicas"))
-            }),
-            age(),
-        ]
-        .into_iter()
-        .chain(of_template())
+        ("apps", "deployments") => workload([
+            string("Ready", Of(ready)),
+            string("Up-to-date", Number("/status/updatedReplicas")),
+            string("Available", Number("/status/availableReplicas")),
+        ])
         .collect(),
         ("apps", "statefulsets") => {
-            let mut columns = vec![
-                column("Ready", "string", 0, |object| {
-                    ready(object, "/spec/replicas")
-                }),
-                age(),
-            ];
-            columns.extend(of_template().into_iter().take(2));
-            columns
+            let [containers, images, _] = of_template();
+            vec![string("Ready", Of(ready)), age(), containers, images]
         }
-        ("apps", "replicasets") => [
-            column("Desired", "integer", 0, |object| {
-                json!(number(object, "/spec/replicas"))
-            }),
-            column("Current", "integer", 0, |object| {
-                json!(number(object, "/status/replicas"))
-            }),
-            column("Ready", "integer", 0, |object| {
-                json!(number(object, "/status/readyReplicas"))
-            }),
-            age(),
-        ]
-        .into_iter()
-        .chain(of_template())
+        ("apps", "replicasets") => workload([
+            integer("Desired", "/spec/replicas"),
+            integer("Current", "/status/replicas"),
+            integer("Ready", "/status/readyReplicas"),
+        ])
         .collect(),
-        ("batch", "jobs") => [
-            column("Status", "string", 0, job_status),
-            column("Completions", "string", 0, |object| {
-                let wanted = number(object, "/spec/completions");
-                json!(format!("{}/{wanted}", number(object, "/status/succeeded")))
-            }),
-            column("Duration", "string", 0, job_duration),
-            age(),
-        ]
-        .into_iter()
-        .chain(of_template())
+        ("batch", "jobs") => workload([
+            string("Status", Of(job_status)),
+            string("Completions", Of(completions)),
+            string("Duration", Of(job_duration)),
+        ])
         .collect(),
         ("apiextensions.k8s.io", "customresourcedefinitions") => {
-            vec![column("Created At", "date", 0, |object| {
-                object["metadata"]["creationTimestamp"].clone()
-            })]
+            let created = Field("/metadata/creationTimestamp");
+            vec![column("Created At", "date", 0, created)]
         }
         _ => vec![age()],
     }
@@ -326,24 +276,22 @@ fn or_none(value: &Value) -> Value {
     }
 }
 
+fn list_or_none(items: &[String]) -> Value {
+    match items {
+        [] => json!("<none>"),
+        items => json!(items.join(",")),
+    }
+}
+
 fn ports(object: &Value) -> Value {
-    let ports = object["spec"]["ports"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(|port| {
-            let (number, protocol) = (&port["port"], text(port, "/protocol"));
-            match &port["nodePort"] {
-                Value::Null => format!("{number}/{protocol}"),
-                node => format!("{number}:{node}/{protocol}"),
-            }
-        });
-    let ports: Vec<String> = ports.collect();
-    json!(if ports.is_empty() {
-        "<none>".to_owned()
-    } else {
-        ports.join(",")
-    })
+    let ports = object["spec"]["ports"].items().map(|port| {
+        let (number, protocol) = (&port["port"], text(port, "/protocol"));
+        match &port["nodePort"] {
+            Value::Null => format!("{number}/{protocol}"),
+            node => format!("{number}:{node}/{protocol}"),
+        }
+    });
+    list_or_none(&ports.collect::<Vec<_>>())
 }
 
 fn events() -> Vec<Column> {
@@ -354,13 +302,9 @@ fn events() -> Vec<Column> {
             "/series/lastObservedTime",
             "/eventTime",
         ];
-        let times = times.iter().map(|field| text(object, field));
-        json!(since(
-            times
-                .into_iter()
-                .find(|time| !time.is_empty())
-                .unwrap_or_default()
-        ))
+        let mut times = times.iter().map(|field| text(object, field));
+        let time = times.find(|time| !time.is_empty());
+        json!(since(time.unwrap_or_default()))
     };
     let about = |object: &Value| {
         let of = object.get("involvedObject").unwrap_or(&object["regarding"]);
@@ -371,13 +315,11 @@ fn events() -> Vec<Column> {
         ))
     };
     let message = |object: &Value| object.get("message").unwrap_or(&object["note"]).clone();
-    let mut columns = vec![
-        column("Last Seen", "string", 0, seen),
-        column("Type", "string", 0, |object| object["type"].clone()),
-        column("Reason", "string", 0, |object| object["reason"].clone()),
-        column("Object", "string", 0, about),
-        column("Message", "string", 0, message),
-    ];
-    columns.iter_mut().for_each(|column| column.format.clear());
-    columns
+    vec![
+        column("Last Seen", "string", 0, Of(seen)),
+        column("Type", "string", 0, Field("/type")),
+        column("Reason", "string", 0, Field("/reason")),
+        column("Object", "string", 0, Of(about)),
+        column("Message", "string", 0, Of(message)),
+    ]
 }

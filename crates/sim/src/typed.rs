@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map as Object, Value};
 
 use crate::fields::{self, Fields};
+use crate::kinds::Lookup;
 use crate::shape::Shape;
 use crate::types::{List, Map, Scalar, Type};
 
@@ -90,10 +91,7 @@ fn is_empty(value: &Value) -> bool {
 }
 
 fn compare_maps(map: &Map, old: Option<&Value>, new: Option<&Value>, found: &mut Comparison) {
-    let (old, new) = (
-        old.and_then(Value::as_object),
-        new.and_then(Value::as_object),
-    );
+    let [old, new] = [old, new].map(|side| side.and_then(Value::as_object));
     let keys: BTreeSet<&String> = [old, new]
         .into_iter()
         .flatten()
@@ -120,20 +118,12 @@ fn compare_lists(list: &List, old: Option<&Value>, new: Option<&Value>, found: &
             // Items with duplicate keys are compared as a single value.
             _ if before == after => Comparison::default(),
             ([_, _, ..], [_, _, ..]) => Comparison {
-                modified: Fields::itself(),
+                modified: Fields::leaf(true),
                 ..Comparison::default()
             },
             _ => Comparison {
-                added: if after.len() > 1 {
-                    Fields::itself()
-                } else {
-                    Fields::default()
-                },
-                removed: if before.len() > 1 {
-                    Fields::itself()
-                } else {
-                    Fields::default()
-                },
+                added: Fields::leaf(after.len() > 1),
+                removed: Fields::leaf(before.len() > 1),
                 ..Comparison::default()
             },
         };
@@ -157,7 +147,7 @@ pub(crate) fn fields_of(type_: &Type, value: &Value) -> Fields {
     match type_.shape(value) {
         Shape::Leaf => fields.member = true,
         Shape::Map(map) => {
-            for (key, value) in value.as_object().into_iter().flatten() {
+            for (key, value) in value.entries() {
                 let mut below = fields_of(map.type_of(key).unwrap_or(&Type::Any), value);
                 let empty = value.is_null() || value.as_object().is_some_and(Object::is_empty);
                 below.member |= empty || !map.fields.contains_key(key);

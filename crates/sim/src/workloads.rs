@@ -9,7 +9,7 @@ use crate::conditions::{condition, since};
 use crate::kinds::{Kind, Lookup, text};
 use crate::pods::Obstacle;
 use crate::state::{State, Task};
-use crate::store::Place;
+use crate::store::{Place, namespaced_name};
 
 pub(crate) fn is_workload(kind: &Kind) -> bool {
     let apps = ["deployments", "statefulsets", "daemonsets", "replicasets"];
@@ -34,7 +34,7 @@ impl State {
 
     /// Returns why a Pod can't run: it fits on no node, or an image is missing. A cluster without nodes fits every Pod.
     fn obstacle(&self, pod: &Value) -> Option<Obstacle> {
-        let containers = pod["containers"].as_array().map_or(&[][..], Vec::as_slice);
+        let containers = || pod["containers"].items();
         let is_missing = |container: &Value| {
             self.workloads
                 .missing_images
@@ -42,13 +42,12 @@ impl State {
         };
         let amount = |of: &Value, what: &str| of[what].as_str().and_then(nanos).unwrap_or_default();
         let wanted = |what: &str| -> i128 {
-            containers
-                .iter()
+            containers()
                 .map(|container| amount(&container["resources"]["requests"], what))
                 .sum()
         };
         let fits = |node: &Value| {
-            let labels = pod["nodeSelector"].as_object().into_iter().flatten();
+            let labels = pod["nodeSelector"].entries();
             let mut labels =
                 labels.map(|(key, value)| node["metadata"]["labels"].get(key) == Some(value));
             let room = &node["status"]["allocatable"];
@@ -62,26 +61,18 @@ impl State {
         if !is_anywhere && !nodes.any(|(_, node)| fits(node)) {
             return Some(Obstacle::NoNode);
         }
-        containers
-            .iter()
+        containers()
             .any(is_missing)
             .then_some(Obstacle::MissingImage)
     }
 
     /// Creates a StatefulSet's PersistentVolumeClaims. They have no owner, so they outlive the StatefulSet.
     fn create_claims(&mut self, set: &Value) {
-        let (namespace, name) = (
-            text(set, "/metadata/namespace"),
-            text(set, "/metadata/name"),
-        );
+        let (namespace, name) = namespaced_name(set);
         let spec = &set["spec"];
         let first = spec["ordinals"]["start"].as_u64().unwrap_or_default();
         let replicas = spec["replicas"].as_u64().unwrap_or(1);
-        for template in spec["volumeClaimTemplates"]
-            .as_array()
-            .into_iter()
-            .flatten()
-        {
+        for template in spec["volumeClaimTemplates"].items() {
             let labels = [
                 &template["metadata"]["labels"],
                 &spec["selector"]["matchLabels"],
@@ -102,7 +93,7 @@ impl State {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
             return;
         };
-        if object.field("/metadata/deletionTimestamp").is_some() {
+        if object.is_terminating() {
             return;
         }
         if object["kind"] == "StatefulSet" && self.workloads.ready_after.is_some() {
@@ -149,12 +140,9 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
     };
     let old = &object["status"];
     let kept = |field: &str| old.get(field).cloned().unwrap_or(json!(0));
-    let ready = |field: &str| {
-        if is_ready {
-            wanted.clone()
-        } else {
-            kept(field)
-        }
+    let ready = |field: &str| match is_ready {
+        true => wanted.clone(),
+        false => kept(field),
     };
     let mut status = match text(object, "/kind") {
         "Deployment" => {
@@ -220,20 +208,12 @@ fn status_of(object: &Value, nodes: usize, is_ready: bool) -> Value {
 }
 
 fn available_condition(is_available: bool) -> Value {
-    match is_available {
-        true => condition(
-            "Available",
-            true,
-            "MinimumReplicasAvailable",
-            "Deployment has minimum availability.",
-        ),
-        false => condition(
-            "Available",
-            false,
-            "MinimumReplicasUnavailable",
-            "Deployment does not have minimum availability.",
-        ),
-    }
+    let (reason, verb) = match is_available {
+        true => ("MinimumReplicasAvailable", "has"),
+        false => ("MinimumReplicasUnavailable", "does not have"),
+    };
+    let message = format!("Deployment {verb} minimum availability.");
+    condition("Available", is_available, reason, &message)
 }
 
 /// Returns a revision name: the workload's name and a hash of its Pod template.

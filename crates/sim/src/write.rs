@@ -49,21 +49,7 @@ impl State {
         if at.version.has_status() {
             without_status(at, &mut object);
         }
-        let empty = at.empty();
-        let now = clock::now();
-        let who = Who {
-            manager: how.manager,
-            api_version: &at.api_version(),
-            subresource: "",
-            now,
-        };
-        updated(
-            &at.version.type_,
-            &empty,
-            &mut object,
-            &who,
-            at.version.has_status(),
-        );
+        track(at, "", how, &at.empty(), &mut object);
         let object = self.insert(at, object, how)?;
         Ok(Written { object, warnings })
     }
@@ -111,20 +97,14 @@ impl State {
             old: &Value::Null,
             options: json!({}),
         };
-        self.review(
-            &At {
-                name: &name,
-                ..at.clone()
-            },
-            &review,
-        )?;
+        self.review(&at.named(at.namespace, &name), &review)?;
         Ok(object)
     }
 
     /// Rejects a create if the CRD is terminating, or if the namespace is missing or terminating.
     pub(crate) fn admit(&self, kind: &Kind, namespace: &str, name: &str) -> Result<(), Refusal> {
         let definition = self.store.at(DEFINITIONS, &kind.resource());
-        if definition.is_some_and(|found| found.field("/metadata/deletionTimestamp").is_some()) {
+        if definition.is_some_and(|found| found.is_terminating()) {
             let why = "create not allowed while custom resource definition is terminating";
             return Err(Refusal::forbidden(kind, name, why, &[]));
         }
@@ -137,7 +117,7 @@ impl State {
         let Some(found) = self.store.get(namespaces, namespace) else {
             return Err(Refusal::not_found(namespaces, namespace));
         };
-        if found.field("/metadata/deletionTimestamp").is_some() {
+        if found.is_terminating() {
             let why = format!(
                 "unable to create new content in namespace {namespace} because it is being terminated"
             );
@@ -217,20 +197,7 @@ impl State {
         let shown = Self::shown(at, old);
         combine(at, &shown, &mut object);
         if tracks {
-            let (now, api_version) = (clock::now(), at.api_version());
-            let who = Who {
-                manager: how.manager,
-                api_version: &api_version,
-                subresource: at.subresource,
-                now,
-            };
-            updated(
-                &at.version.type_,
-                &shown,
-                &mut object,
-                &who,
-                at.version.has_status(),
-            );
+            track(at, at.subresource, how, &shown, &mut object);
         }
         if at.has_generation() && !is_same_spec(at, &shown, &object) {
             let generation = shown["metadata"]["generation"].as_i64().unwrap_or_default();
@@ -273,6 +240,17 @@ fn refuse(at: &At<'_>, name: &str, causes: &[Cause]) -> Result<(), Refusal> {
     }
 }
 
+/// Records in `managedFields` which fields a create or an update has set.
+fn track(at: &At<'_>, subresource: &str, how: &How<'_>, old: &Value, new: &mut Value) {
+    let who = Who {
+        manager: how.manager,
+        api_version: &at.api_version(),
+        subresource,
+        now: clock::now(),
+    };
+    updated(&at.version.type_, old, new, &who, at.version.has_status());
+}
+
 /// Generates a name from `generateName` if the object has no name.
 fn name(kind: &Kind, object: &mut Value) -> Result<(), Refusal> {
     const LETTERS: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
@@ -297,11 +275,15 @@ fn name(kind: &Kind, object: &mut Value) -> Result<(), Refusal> {
 
 /// Resets the status of a new object, for kinds whose status is written through the subresource.
 pub(crate) fn without_status(at: &At<'_>, object: &mut Value) {
-    let empty = at.empty();
-    match (object.as_object_mut(), empty.get("status")) {
-        (Some(map), Some(status)) => drop(map.insert("status".to_owned(), status.clone())),
-        (Some(map), None) => drop(map.remove("status")),
-        (None, _) => {}
+    set_status(object, at.empty().get("status").cloned());
+}
+
+fn set_status(object: &mut Value, status: Option<Value>) {
+    if let Some(map) = object.as_object_mut() {
+        match status {
+            Some(status) => map.insert("status".to_owned(), status),
+            None => map.remove("status"),
+        };
     }
 }
 
@@ -309,17 +291,10 @@ pub(crate) fn without_status(at: &At<'_>, object: &mut Value) {
 fn combine(at: &At<'_>, old: &Value, object: &mut Value) {
     match at.subresource {
         "status" => {
-            let (status, managed) = (
-                object.get("status").cloned(),
-                object["metadata"].get("managedFields").cloned(),
-            );
+            let status = object.get("status").cloned();
+            let managed = object["metadata"].get("managedFields").cloned();
             *object = old.clone();
-            if let Some(map) = object.as_object_mut() {
-                match status {
-                    Some(status) => drop(map.insert("status".to_owned(), status)),
-                    None => drop(map.remove("status")),
-                }
-            }
+            set_status(object, status);
             if let Some(managed) = managed {
                 object["metadata"]["managedFields"] = managed;
             }
@@ -330,13 +305,8 @@ fn combine(at: &At<'_>, old: &Value, object: &mut Value) {
             object["spec"]["finalizers"] = finalizers;
         }
         _ => {
-            if at.version.has_status()
-                && let Some(map) = object.as_object_mut()
-            {
-                match old.get("status") {
-                    Some(status) => drop(map.insert("status".to_owned(), status.clone())),
-                    None => drop(map.remove("status")),
-                }
+            if at.version.has_status() {
+                set_status(object, old.get("status").cloned());
             }
             if at.kind.is("", "namespaces") {
                 object["spec"] = old["spec"].clone();
@@ -377,10 +347,7 @@ fn is_same_but(old: &Value, new: &Value, beside: &[&str]) -> bool {
 }
 
 fn finalizers(object: &Value) -> impl Iterator<Item = &Value> {
-    object["metadata"]["finalizers"]
-        .as_array()
-        .into_iter()
-        .flatten()
+    object["metadata"]["finalizers"].items()
 }
 
 /// Rejects finalizers that are added to a terminating object.
@@ -399,11 +366,9 @@ fn new_finalizers(old: &Value, object: &Value) -> Option<Cause> {
 
 /// Whether an object is terminating and has no finalizers or grace period left.
 pub(crate) fn is_finished(object: &Value) -> bool {
-    let waits = object["spec"]["finalizers"]
-        .as_array()
-        .is_some_and(|list| !list.is_empty());
+    let waits = object["spec"]["finalizers"].items().len() > 0;
     let is_namespace = object["kind"] == "Namespace" && object["apiVersion"] == "v1";
-    object.field("/metadata/deletionTimestamp").is_some()
+    object.is_terminating()
         && finalizers(object).next().is_none()
         && object["metadata"]["deletionGracePeriodSeconds"]
             .as_i64()
