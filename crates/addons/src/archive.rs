@@ -17,7 +17,7 @@ use windlass_status::Digest;
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Ask, Http, same_origin};
 use crate::oci::registry::{Registry, Repository, sha256};
-use crate::oci::{challenge, chart_in, manifest, may_ask, repositories, tags};
+use crate::oci::{challenge, chart_in, may_ask, repositories, tags};
 use crate::source::{Protocol, Source, is_repository_name};
 
 /// Limits for one download.
@@ -165,8 +165,7 @@ async fn manifest_body(
     reference: &str,
     most: usize,
 ) -> Result<Vec<u8>, Failure> {
-    let url = repository.url(&format!("manifests/{reference}"))?;
-    let answer = repository.send(Method::GET, url, manifest::ACCEPT).await?;
+    let answer = repository.manifest(Method::GET, reference).await?;
     if answer.status() != 200 {
         return Err(repository.failure(answer).await);
     }

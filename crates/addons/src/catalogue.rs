@@ -223,12 +223,8 @@ pub fn object_name(repository: &str, chart: &str) -> String {
             .collect();
         plain.trim_matches('-').to_owned()
     };
-    let parts = [plain(repository), plain(chart), digest[..12].to_owned()];
-    let parts: Vec<&str> = parts
-        .iter()
-        .map(String::as_str)
-        .filter(|part| !part.is_empty())
-        .collect();
+    let mut parts = vec![plain(repository), plain(chart), digest[..12].to_owned()];
+    parts.retain(|part| !part.is_empty());
     parts.join("-")
 }
 

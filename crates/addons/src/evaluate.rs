@@ -186,11 +186,8 @@ impl Inputs<'_> {
 
     fn is_elsewhere(&self) -> bool {
         let last = self.current.attempted_spec_digest.as_deref();
-        match (&self.spec_digest, last) {
-            (Some(digest), Some(last)) => !digest.is(last),
-            (Some(_), None) => true,
-            (None, _) => false,
-        }
+        self.spec_digest
+            .is_some_and(|digest| last.is_none_or(|last| !digest.is(last)))
     }
 
     /// Whether an earlier read succeeded with the current location and credentials.
@@ -265,9 +262,7 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
     match &inputs.attempt {
         Attempt::None => {}
         Attempt::Failed(failure) => {
-            retry_after = failure
-                .retry_after()
-                .map(|asked| SignedDuration::try_from(asked).unwrap_or(SignedDuration::MAX));
+            retry_after = failure.retry_after();
         }
         Attempt::Read { found, catalogue } => {
             status.last_successful_fetch_time = Some(now.clone());
@@ -279,9 +274,7 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
                 let first = &skipped.first[..skipped.first.len().min(NAMED)];
                 status.first_skipped_entries = (!first.is_empty()).then(|| first.to_vec());
                 let cause = found.pending.cause.as_ref();
-                retry_after = cause
-                    .and_then(Failure::retry_after)
-                    .map(|asked| SignedDuration::try_from(asked).unwrap_or(SignedDuration::MAX));
+                retry_after = cause.and_then(Failure::retry_after);
             }
             match catalogue {
                 Ok(()) => status.last_successful_sync_time = Some(now.clone()),
@@ -291,6 +284,7 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
             }
         }
     }
+    let retry_after = retry_after.map(|asked| asked.try_into().unwrap_or(SignedDuration::MAX));
     let next = schedule::next(inputs.now, interval, failures, retry_after, inputs.jitter);
     status.next_sync_time = Some(Time(next));
 }

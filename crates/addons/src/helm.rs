@@ -130,12 +130,6 @@ struct Job {
     limits: Limits,
 }
 
-struct Parsed {
-    catalogue: Catalogue,
-    digest: Digest,
-    bytes: u64,
-}
-
 fn ask(source: &Source, known: Option<&Validators>) -> Result<Ask, Failure> {
     let mut ask = Ask::get(index_url(&source.url));
     let credentials = source.credentials.as_ref();
@@ -185,13 +179,7 @@ async fn once(
         etag: text(&ETAG),
         last_modified: text(&LAST_MODIFIED),
     };
-    let parsed = parse(http, answer, job).await?;
-    Ok(parsed.map(|parsed| Reading::Read {
-        catalogue: parsed.catalogue,
-        validators,
-        digest: parsed.digest,
-        bytes: parsed.bytes,
-    }))
+    parse(http, answer, job, validators).await
 }
 
 fn check(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
@@ -216,12 +204,13 @@ async fn parse(
     http: &Http,
     mut answer: Answer,
     job: &Job,
-) -> Result<Result<Parsed, Failure>, Failure> {
+    validators: Validators,
+) -> Result<Result<Reading, Failure>, Failure> {
     let shown = answer.shown();
     let (sender, receiver) = mpsc::channel(body::CHUNKS);
     let work = {
         let (job, shown) = (job.clone(), shown.clone());
-        move || job.parse(&shown, Body::new(receiver))
+        move || job.parse(&shown, Body::new(receiver), validators)
     };
     let thread = clock::spawn_blocking("parse an index", work);
     let late = || Failure::transient(format!("{shown} could not be parsed in time"));
@@ -257,7 +246,7 @@ fn too_large(shown: &str, limits: &Limits) -> Failure {
 }
 
 impl Job {
-    fn parse(&self, shown: &str, body: Body) -> Result<Parsed, Failure> {
+    fn parse(&self, shown: &str, body: Body, validators: Validators) -> Result<Reading, Failure> {
         let no_index = |message: String| {
             Failure::transient(format!("{shown} did not return a valid index: {message}"))
         };
@@ -285,8 +274,9 @@ impl Job {
             }
         })?;
         let (digest, bytes) = decoded.finish();
-        Ok(Parsed {
+        Ok(Reading::Read {
             catalogue,
+            validators,
             digest,
             bytes,
         })

@@ -26,15 +26,11 @@ pub fn is_link_local(url: &Url) -> bool {
 fn forbidden(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => address.is_link_local(),
-        IpAddr::V6(address) => match mapped(address) {
-            Some(address) => forbidden(address),
+        IpAddr::V6(address) => match address.to_ipv4_mapped() {
+            Some(address) => address.is_link_local(),
             None => address.is_unicast_link_local() || address == METADATA,
         },
     }
-}
-
-fn mapped(address: Ipv6Addr) -> Option<IpAddr> {
-    address.to_ipv4_mapped().map(IpAddr::V4)
 }
 
 /// The system resolver, with link-local addresses removed from its results.

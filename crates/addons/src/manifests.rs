@@ -48,6 +48,15 @@ pub enum KindScope {
     Namespaced,
 }
 
+impl KindScope {
+    fn of(namespaced: bool) -> Self {
+        match namespaced {
+            true => Self::Namespaced,
+            false => Self::Cluster,
+        }
+    }
+}
+
 /// Looks up a scope by group and kind. Returns `None` for an unknown kind.
 pub type ScopeOf<'a> = dyn Fn(&str, &str) -> Option<KindScope> + Send + Sync + 'a;
 
@@ -60,11 +69,7 @@ impl Scopes {
     #[must_use]
     pub fn of(kinds: Vec<KnownKind>) -> Self {
         let kinds = kinds.into_iter().map(|known| {
-            let scope = if known.namespaced {
-                KindScope::Namespaced
-            } else {
-                KindScope::Cluster
-            };
+            let scope = KindScope::of(known.namespaced);
             ((known.resource.group, known.resource.kind), scope)
         });
         Self(kinds.collect())
@@ -149,10 +154,7 @@ impl Content {
         let own = own_kinds(&documents);
         let known = |id: &ObjectId<'_>| {
             let cluster = is_cluster_scoped(id.group, id.kind);
-            let built_in = cluster.map(|cluster| match cluster {
-                true => KindScope::Cluster,
-                false => KindScope::Namespaced,
-            });
+            let built_in = cluster.map(|cluster| KindScope::of(!cluster));
             built_in
                 .or_else(|| own.get(&(id.group.to_owned(), id.kind.to_owned())).copied())
                 .or_else(|| scope_of(id.group, id.kind))
@@ -204,20 +206,17 @@ impl Content {
 
 fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
     let kinds = documents.iter().filter_map(|document| {
-        let text = |map: &Map<String, Value>, key: &str| {
-            map.get(key).and_then(Value::as_str).map(str::to_owned)
-        };
-        if text(&document.object, "kind")? != "CustomResourceDefinition" {
+        if document.object.get("kind")? != "CustomResourceDefinition" {
             return None;
         }
-        let spec = document.object.get("spec")?.as_object()?;
-        let scope = match text(spec, "scope")?.as_str() {
+        let spec = document.object.get("spec")?;
+        let scope = match spec["scope"].as_str()? {
             "Cluster" => KindScope::Cluster,
             "Namespaced" => KindScope::Namespaced,
             _ => return None,
         };
-        let kind = text(spec.get("names")?.as_object()?, "kind")?;
-        Some(((text(spec, "group")?, kind), scope))
+        let (group, kind) = (spec["group"].as_str()?, spec["names"]["kind"].as_str()?);
+        Some(((group.to_owned(), kind.to_owned()), scope))
     });
     kinds.collect()
 }
@@ -229,13 +228,8 @@ enum Hook {
 }
 
 fn hook(object: &Value) -> Hook {
-    let annotations = object.pointer("/metadata/annotations");
-    let Some(events) = annotations
-        .and_then(|all| all.get(HOOK))
-        .and_then(Value::as_str)
-    else {
-        return Hook::None;
-    };
+    let events = object["metadata"]["annotations"][HOOK].as_str();
+    let events = events.unwrap_or_default();
     let events: Vec<_> = events
         .split(',')
         .map(str::trim)

@@ -15,7 +15,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
@@ -95,14 +95,13 @@ impl Envelope {
 
     /// Builds the envelope as a placement sees it, with the annotation that marks it as rendered by the hub.
     fn bare(&self) -> Value {
-        let data: Map<_, _> = self.data.clone().into_iter().collect();
         json!({
             "apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
             "kind": self.kind(),
             "metadata": {
                 "name": self.name, "namespace": self.namespace, "annotations": {labels::ADDON_VOUCHED: ""},
             },
-            "data": data,
+            "data": self.data,
         })
     }
 }

@@ -20,11 +20,11 @@ mod clock;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use windlass_api::addon::AddonStatus;
 use windlass_api::conditions::Status;
 use windlass_api::text;
 use windlass_status::NewCondition;
+use windlass_status::conditions::time;
 
 use crate::evaluate::{READY, RECONCILING, STALLED};
 use crate::schedule;
@@ -126,7 +126,7 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
         let failures = before.saturating_add(1).min(i32::from(u8::MAX));
         let delay = delay(failures, *asked, inputs.jitter);
         status.consecutive_failures = Some(failures);
-        status.next_attempt_time = inputs.now.checked_add(delay).ok().map(whole);
+        status.next_attempt_time = inputs.now.checked_add(delay).ok().map(time);
         requeue = Some(delay);
     }
     status.conditions = Some(conditions(inputs));
@@ -135,10 +135,6 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
     let ends = clock::apply_timeout(&mut status, previous, generation, inputs.terms, now);
     let ends = ends.map(|ends| ends.duration_since(now));
     (status, requeue.into_iter().chain(ends).min())
-}
-
-fn whole(at: Timestamp) -> Time {
-    windlass_status::conditions::time(at)
 }
 
 /// Returns the retry delay: 5 s, doubling up to 2 min, with ±10 % jitter. A longer delay that the server requested is

@@ -8,7 +8,7 @@ use semver::{Prerelease, Version};
 use windlass_api::addon::ChartVersion;
 
 use crate::catalogue::latest;
-use crate::version::Loose;
+use crate::version::{Loose, digits};
 
 /// The reason why no version could be chosen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -173,11 +173,7 @@ impl Partial {
             } else if is_open || numbers.len() == 3 {
                 return None;
             } else {
-                numbers.push(
-                    part.bytes()
-                        .all(|byte| byte.is_ascii_digit())
-                        .then(|| part.parse().ok())??,
-                );
+                numbers.push(digits(part)?);
             }
         }
         Some(Self { numbers, pre })

@@ -24,7 +24,7 @@ use tokio::sync::{Mutex, Semaphore};
 use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 
-use self::child::{Ended, Stopped};
+use self::child::Stopped;
 use self::scratch::Scratch;
 use crate::manifests::{self, Content, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
@@ -250,7 +250,8 @@ impl Renderer {
         let permit = self.permits.acquire().await;
         let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
         let arguments = arguments(request, archive, &scratch).map_err(|error| no_folder(&error))?;
-        let ended = self.run(&helm.path, &arguments, &scratch).await?;
+        let ended = child::run(&helm.path, &arguments, scratch.path(), &self.limits).await;
+        let ended = ended.map_err(|why| self.stopped(&helm.path, &why))?;
         if !ended.status.success() {
             return Err(errors::failure(&ended, scratch.path(), self.limits.memory));
         }
@@ -332,16 +333,6 @@ impl Renderer {
             return Err(unusable(format!("ended with {}", ended.status)));
         }
         Ok(reported)
-    }
-
-    async fn run(
-        &self,
-        helm: &Path,
-        arguments: &[OsString],
-        scratch: &Scratch,
-    ) -> Result<Ended, RenderError> {
-        let ended = child::run(helm, arguments, scratch.path(), &self.limits).await;
-        ended.map_err(|why| self.stopped(helm, &why))
     }
 
     fn stopped(&self, helm: &Path, why: &Stopped) -> RenderError {

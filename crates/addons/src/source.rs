@@ -1,10 +1,8 @@
 //! Validates a repository's spec and Secrets, and turns them into a URL, credentials and TLS settings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
-
-use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -174,8 +172,10 @@ impl Source {
     ) -> Result<Self, Failure> {
         let (protocol, url) = read_url(spec)?;
         let credentials_of = |data| secret::credentials(data, &url);
-        let tls_of = |data| secret::tls(data);
-        let mut tls = certificates.map(tls_of).transpose()?.unwrap_or_default();
+        let mut tls = certificates
+            .map(secret::tls)
+            .transpose()?
+            .unwrap_or_default();
         tls.skip_verify = spec.insecure_skip_verify.unwrap_or(false);
         Ok(Self {
             credentials: credentials.map(credentials_of).transpose()?,

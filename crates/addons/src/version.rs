@@ -31,12 +31,8 @@ impl Loose {
         let (core, pre) = split(rest, '-');
         let mut numbers = [0_u64; 3];
         let mut parts = core.split('.');
-        for (at, number) in numbers.iter_mut().enumerate() {
-            match parts.next() {
-                Some(part) => *number = digits(part)?,
-                None if at == 0 => return None,
-                None => break,
-            }
+        for (number, part) in numbers.iter_mut().zip(&mut parts) {
+            *number = digits(part)?;
         }
         if parts.next().is_some() {
             return None;
@@ -84,7 +80,7 @@ fn split(text: &str, at: char) -> (&str, Option<&str>) {
     }
 }
 
-fn digits(text: &str) -> Option<u64> {
+pub(crate) fn digits(text: &str) -> Option<u64> {
     let plain = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     plain.then(|| text.parse().ok()).flatten()
 }

@@ -57,9 +57,7 @@ pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
         reconciling(inputs, failures, (ready, &why_ready), synced.as_ref())
     };
     if inputs.suspended && ready == Status::False {
-        why_ready.message.push_str(" (");
-        why_ready.message.push_str(NOT_READ);
-        why_ready.message.push(')');
+        why_ready.message += &format!(" ({NOT_READ})");
     }
     let mut all = vec![build(READY, ready, why_ready)];
     all.extend(synced);

@@ -38,10 +38,7 @@ impl Body {
 
 impl Read for Body {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let available = self.fill_buf()?;
-        let length = available.len().min(buffer.len());
-        let (target, source) = (buffer.split_at_mut(length).0, available.split_at(length).0);
-        target.copy_from_slice(source);
+        let length = self.fill_buf()?.read(buffer)?;
         self.consume(length);
         Ok(length)
     }
@@ -86,15 +83,8 @@ impl Decoded {
     /// If reading the first bytes of the body fails.
     pub(super) fn new(mut body: Body, limit: u64) -> io::Result<Self> {
         let mut start = Vec::new();
-        while start.len() < GZIP.len() {
-            let available = body.fill_buf()?;
-            let taken = available.len().min(GZIP.len() - start.len());
-            start.extend(available.iter().take(taken));
-            if taken == 0 {
-                break;
-            }
-            body.consume(taken);
-        }
+        let mut head = body.by_ref().take(GZIP.len() as u64);
+        head.read_to_end(&mut start)?;
         let packed = start == GZIP;
         let whole = io::Cursor::new(start).chain(body);
         let packing = if packed {

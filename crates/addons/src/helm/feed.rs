@@ -61,9 +61,7 @@ fn first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
 
 fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let stretch = Rc::new(Cell::new(0));
-    let chars = Chars {
-        document: Watched::new(document, &stretch),
-    };
+    let chars = Chars(Watched::new(document, &stretch));
     let options = granit_parser::options! {
         emit_comments: false,
         flow_nesting_limit: DEEPEST,
@@ -121,15 +119,13 @@ fn explain(error: &ScanError) -> String {
 }
 
 /// Decodes a document as UTF-8, one character at a time.
-struct Chars<R> {
-    document: Watched<R>,
-}
+struct Chars<R>(Watched<R>);
 
 impl<R: Read> Iterator for Chars<R> {
     type Item = Result<char, ErrorKind>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let first = match self.document.byte()? {
+        let first = match self.0.byte()? {
             Ok(byte) => byte,
             Err(error) => return Some(Err(unreadable(error))),
         };
@@ -141,7 +137,7 @@ impl<R: Read> Iterator for Chars<R> {
         };
         let mut bytes = [first, 0, 0, 0];
         for byte in bytes.iter_mut().take(length).skip(1) {
-            match self.document.byte() {
+            match self.0.byte() {
                 Some(Ok(next)) => *byte = next,
                 Some(Err(error)) => return Some(Err(unreadable(error))),
                 None => break,

@@ -36,11 +36,6 @@ enum Seen {
     Pending(Option<Failure>),
 }
 
-enum Content {
-    Chart(Manifest),
-    Other,
-}
-
 impl Pass<'_> {
     pub async fn chart(
         &self,
@@ -214,7 +209,7 @@ impl Pass<'_> {
         }
         let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
             Ok(answer) => answer,
-            Err(failure) => return if_passing(failure).map(|failure| Seen::Pending(Some(failure))),
+            Err(failure) => return postponed(failure),
         };
         match (answer.status(), digest_of(&answer)) {
             (200, Some(digest)) => {
@@ -224,10 +219,7 @@ impl Pass<'_> {
             }
             (200 | 405, _) => self.resolve(repository, tag).await,
             (404, _) => Ok(Seen::Gone),
-            _ => {
-                let failure = self.refusal(repository, answer).await;
-                if_passing(failure).map(|failure| Seen::Pending(Some(failure)))
-            }
+            _ => postponed(self.refusal(repository, answer).await),
         }
     }
 
@@ -236,10 +228,7 @@ impl Pass<'_> {
         if !self.may_inspect() {
             return Ok(Seen::Pending(None));
         }
-        match self.resolved(repository, tag).await {
-            Ok(seen) => Ok(seen),
-            Err(failure) => if_passing(failure).map(|failure| Seen::Pending(Some(failure))),
-        }
+        self.resolved(repository, tag).await.or_else(postponed)
     }
 
     async fn resolved(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
@@ -254,8 +243,8 @@ impl Pass<'_> {
         let mut entry = bare(tag.clone());
         entry.version.digest = Some(format!("sha256:{digest}"));
         match content {
-            Content::Other => entry.version.unavailable = Some(Unavailable::UnsupportedMediaType),
-            Content::Chart(manifest) => {
+            None => entry.version.unavailable = Some(Unavailable::UnsupportedMediaType),
+            Some(manifest) => {
                 entry.version.created.clone_from(&manifest.created);
                 let metadata = self.metadata(repository, &manifest).await?;
                 let own = metadata.version.as_deref();
@@ -289,8 +278,7 @@ impl Pass<'_> {
         method: Method,
         reference: &str,
     ) -> Result<Answer, Failure> {
-        let url = repository.url(&format!("manifests/{reference}"))?;
-        let answer = repository.send(method, url, manifest::ACCEPT).await?;
+        let answer = repository.manifest(method, reference).await?;
         if answer.header("ratelimit-limit").is_some() {
             self.note_limit();
         }
@@ -354,21 +342,16 @@ fn if_passing(failure: Failure) -> Result<Failure, Failure> {
     }
 }
 
-fn named(failure: Failure, chart: &str) -> Failure {
-    match failure {
-        Failure::Terminal { fault, message } => Failure::Terminal {
-            fault,
-            message: format!("chart {chart}: {message}"),
-        },
-        Failure::Transient {
-            message,
-            retry_after,
-        } => Failure::Transient {
-            message: format!("chart {chart}: {message}"),
-            retry_after,
-        },
-        Failure::Mismatch(message) => Failure::Mismatch(format!("chart {chart}: {message}")),
-    }
+fn postponed(failure: Failure) -> Result<Seen, Failure> {
+    if_passing(failure).map(|failure| Seen::Pending(Some(failure)))
+}
+
+fn named(mut failure: Failure, chart: &str) -> Failure {
+    let (Failure::Terminal { message, .. }
+    | Failure::Transient { message, .. }
+    | Failure::Mismatch(message)) = &mut failure;
+    *message = format!("chart {chart}: {message}");
+    failure
 }
 
 fn digest_of(answer: &Answer) -> Option<&str> {
@@ -380,7 +363,7 @@ async fn read_manifest(
     repository: &Repository<'_>,
     answer: Answer,
     most: usize,
-) -> Result<(Digest, Content), Failure> {
+) -> Result<(Digest, Option<Manifest>), Failure> {
     let declared = digest_of(&answer).and_then(sha256);
     let shown = answer.shown();
     let body = answer.whole(most).await?;
@@ -390,11 +373,7 @@ async fn read_manifest(
             format!("{shown}: the manifest's digest is not the one that the registry reports");
         return Err(Failure::Mismatch(message));
     }
-    let content = match chart_in(repository, &body, most).await? {
-        Some(manifest) => Content::Chart(manifest),
-        None => Content::Other,
-    };
-    Ok((digest, content))
+    Ok((digest, chart_in(repository, &body, most).await?))
 }
 
 /// Parses `body` as a chart manifest. If it is an image index, fetches the first chart manifest that it lists.
@@ -410,8 +389,7 @@ pub async fn chart_in(
         let Some(named) = sha256(&digest) else {
             continue;
         };
-        let url = repository.url(&format!("manifests/{digest}"))?;
-        let answer = repository.send(Method::GET, url, manifest::ACCEPT).await?;
+        let answer = repository.manifest(Method::GET, &digest).await?;
         match answer.status() {
             200 => {}
             404 => continue,

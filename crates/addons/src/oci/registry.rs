@@ -270,6 +270,15 @@ impl Repository<'_> {
         Ok(body)
     }
 
+    pub(crate) async fn manifest(
+        &self,
+        method: Method,
+        reference: &str,
+    ) -> Result<Answer, Failure> {
+        let url = self.url(&format!("manifests/{reference}"))?;
+        self.send(method, url, super::manifest::ACCEPT).await
+    }
+
     /// Whether the response is final. Returns false if access was denied.
     async fn settled(&self, answer: &Answer, ticket: &Ticket) -> bool {
         // A redirect target got no credentials, so its 401 or 403 says nothing about them.

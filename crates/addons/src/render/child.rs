@@ -68,10 +68,8 @@ pub(super) async fn run(
             stderr: String::from_utf8_lossy(&stderr).into_owned(),
         })
     };
-    match tokio::time::timeout(limits.time, work).await {
-        Ok(ended) => ended,
-        Err(_) => Err(Stopped::Time),
-    }
+    let ended = tokio::time::timeout(limits.time, work).await;
+    ended.unwrap_or(Err(Stopped::Time))
 }
 
 fn command(program: &Path, arguments: &[OsString], dir: &Path, limits: &Limits) -> Command {
