@@ -177,11 +177,7 @@ fn deployment(live: &DynamicObject) -> Availability {
     if !is_observed(live) {
         return not_observed();
     }
-    let wanted = live
-        .data
-        .pointer("/spec/replicas")
-        .and_then(Value::as_i64)
-        .unwrap_or(1);
+    let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
     let (available, updated) = (
         number(live, "/status/availableReplicas"),
         number(live, "/status/updatedReplicas"),
@@ -226,11 +222,7 @@ fn stateful_set(live: &DynamicObject) -> Availability {
     if !is_observed(live) {
         return not_observed();
     }
-    let wanted = live
-        .data
-        .pointer("/spec/replicas")
-        .and_then(Value::as_i64)
-        .unwrap_or(1);
+    let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
     let updated = number(live, "/status/updatedReplicas");
     let is_settled = match number(live, "/spec/updateStrategy/rollingUpdate/partition") {
         _ if updates_on_delete(live) => true,
@@ -273,33 +265,20 @@ fn pods(available: i64, wanted: i64, noun: &str, is_settled: bool) -> Availabili
 }
 
 fn service(live: &DynamicObject) -> Availability {
-    match live
-        .data
-        .pointer("/spec/type")
-        .and_then(Value::as_str)
-        .unwrap_or("ClusterIP")
-    {
+    let is_set = |pointer| {
+        let text = live.data.pointer(pointer).and_then(Value::as_str);
+        text.is_some_and(|text| !text.is_empty())
+    };
+    match live.data["spec"]["type"].as_str().unwrap_or("ClusterIP") {
         "ExternalName" => Availability::NotTrackable,
         "LoadBalancer" => {
-            let ingress = live.data.pointer("/status/loadBalancer/ingress/0");
-            let known = ingress.is_some_and(|i| {
-                ["ip", "hostname"].iter().any(|key| {
-                    i.get(key)
-                        .and_then(Value::as_str)
-                        .is_some_and(|v| !v.is_empty())
-                })
-            });
+            let known = is_set("/status/loadBalancer/ingress/0/ip")
+                || is_set("/status/loadBalancer/ingress/0/hostname");
             verdict(known, || "its load balancer has no address yet".to_owned())
         }
-        _ => {
-            let ip = live
-                .data
-                .pointer("/spec/clusterIPs/0")
-                .and_then(Value::as_str);
-            verdict(ip.is_some_and(|ip| !ip.is_empty()), || {
-                "it has no cluster IP yet".to_owned()
-            })
-        }
+        _ => verdict(is_set("/spec/clusterIPs/0"), || {
+            "it has no cluster IP yet".to_owned()
+        }),
     }
 }
 

@@ -215,16 +215,9 @@ impl Confinement {
     /// The change alters the object's identity, or requires a privilege that is not granted.
     pub fn change(&self, before: &Value, after: &Value) -> Result<(), Refusal> {
         let (was, is) = (ObjectId::of(before), ObjectId::of(after));
-        let identity = |id: &ObjectId<'_>| {
-            let text = |part: &str| part.to_owned();
-            (
-                text(id.group),
-                text(id.kind),
-                id.namespace.map(text),
-                text(id.name),
-            )
-        };
-        if identity(&was) != identity(&is) {
+        if (was.group, was.kind, was.namespace, was.name)
+            != (is.group, is.kind, is.namespace, is.name)
+        {
             return Err(Refusal::Identity);
         }
         let (needs, fields) = guarded_fields(&was);

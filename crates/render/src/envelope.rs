@@ -148,7 +148,7 @@ pub fn envelopes<'a>(selected: impl Iterator<Item = &'a Value>) -> usize {
 
 fn unpack(
     envelope: &Arc<EnvelopeIdentifier>,
-    (source, object): (usize, Value),
+    (source, mut object): (usize, Value),
     refuses: &dyn Fn(&Value) -> Option<String>,
     reorder: Reorder,
     seen: &mut HashMap<String, String>,
@@ -164,10 +164,7 @@ fn unpack(
         return;
     }
     let is_vouched = is_vouched(&object);
-    let data = match object {
-        Value::Object(mut map) => map.remove("data"),
-        _ => None,
-    };
+    let data = object.get_mut("data").map(Value::take);
     let Some(Value::Object(data)) = data else {
         opened
             .problems

@@ -43,11 +43,13 @@ impl Override<'_> {
                     .is_none_or(|other| own == Some(other));
                 is_near && reference.name == placement.key.name
             }
-            None => {
-                let mut objects = placement.objects.iter().flatten();
-                objects.any(|id| self.selects(id))
-            }
+            None => self.selects_in(placement),
         }
+    }
+
+    fn selects_in(&self, placement: &Placed<'_>) -> bool {
+        let mut objects = placement.objects.iter().flatten();
+        objects.any(|id| self.selects(id))
     }
 
     /// Explains why the override changes nothing on any cluster of these placements. Returns `None` if it may have an
@@ -61,11 +63,8 @@ impl Override<'_> {
         if own.iter().any(|placement| placement.objects.is_none()) {
             return None;
         }
-        let selects = |placement: &&&Placed<'_>| {
-            let mut objects = placement.objects.iter().flatten();
-            objects.any(|id| self.selects(id))
-        };
-        let selected: Vec<&&Placed<'_>> = own.iter().filter(selects).collect();
+
+        let selected: Vec<&&Placed<'_>> = own.iter().filter(|it| self.selects_in(it)).collect();
         let clusters = selected.iter().flat_map(|placement| &placement.clusters);
         if clusters.clone().any(|cluster| self.matches(*cluster)) {
             return None;

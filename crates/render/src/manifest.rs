@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use kube_core::GroupVersion;
 use serde_json::Value;
-use windlass_api::conditions::ManifestReason;
+use windlass_api::conditions::ManifestReason::{self, DecodingErred, FoundGenerateName};
 use windlass_api::names::{GUARD, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_status::digest::Digest;
+
+use crate::object::ObjectId;
 
 /// Identifies an object on a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -105,24 +107,13 @@ impl Manifest {
     /// Creates the manifest for an object in a snapshot. Sets `problem` if the apiVersion, kind or name is missing.
     #[must_use]
     pub fn of_snapshot(object: Value) -> Self {
-        let text = |pointer: &str| {
-            object
-                .pointer(pointer)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-                .to_owned()
-        };
-        let api_version = text("/apiVersion");
-        let (group, version) = match api_version.split_once('/') {
-            Some((group, version)) => (group.to_owned(), version.to_owned()),
-            None => (String::new(), api_version),
-        };
+        let id = ObjectId::of(&object);
         let id = ManifestId {
-            group,
-            version,
-            kind: text("/kind"),
-            namespace: Some(text("/metadata/namespace")).filter(|namespace| !namespace.is_empty()),
-            name: text("/metadata/name"),
+            group: id.group.to_owned(),
+            version: id.version.to_owned(),
+            kind: id.kind.to_owned(),
+            namespace: id.namespace.map(str::to_owned),
+            name: id.name.to_owned(),
         };
         let problem = problem(&id, &object);
         Self {
@@ -161,25 +152,20 @@ impl Manifest {
 }
 
 fn problem(id: &ManifestId, object: &Value) -> Option<Problem> {
-    if id.version.is_empty() || id.kind.is_empty() {
-        return Some(Problem {
-            reason: ManifestReason::DecodingErred,
-            message: "the manifest has no apiVersion or no kind".to_owned(),
-        });
-    }
-    if !id.name.is_empty() {
+    let (reason, message) = if id.version.is_empty() || id.kind.is_empty() {
+        (DecodingErred, "the manifest has no apiVersion or no kind")
+    } else if !id.name.is_empty() {
         return None;
-    }
-    if object.pointer("/metadata/generateName").is_some() {
-        return Some(Problem {
-            reason: ManifestReason::FoundGenerateName,
-            message: "generateName is not supported; give the object a name".to_owned(),
-        });
-    }
-    Some(Problem {
-        reason: ManifestReason::DecodingErred,
-        message: "the manifest has no name".to_owned(),
-    })
+    } else if object.pointer("/metadata/generateName").is_some() {
+        (
+            FoundGenerateName,
+            "generateName is not supported; give the object a name",
+        )
+    } else {
+        (DecodingErred, "the manifest has no name")
+    };
+    let message = message.to_owned();
+    Some(Problem { reason, message })
 }
 
 /// Whether Windlass itself needs this object on member clusters. No placement may contain such an object, because it

@@ -146,11 +146,8 @@ impl<'a> Override<'a> {
     pub fn selects(&self, id: &ObjectId<'_>) -> bool {
         match (self.selectors, id.namespace) {
             (Selectors::Cluster(terms), None) => terms.iter().any(|term| {
-                let same = (
-                    term.group.as_str(),
-                    term.version.as_str(),
-                    term.kind.as_str(),
-                ) == (id.group, id.version, id.kind);
+                let same =
+                    term.group == id.group && term.version == id.version && term.kind == id.kind;
                 same && term.name.as_deref() == Some(id.name)
             }),
             (Selectors::Cluster(terms), Some(namespace)) => terms

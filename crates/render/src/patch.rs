@@ -40,10 +40,8 @@ pub fn render_part(
                     return Ok(Rendered::LeftOut);
                 }
                 let left_out = view.confinement.leave_out(part.object);
-                return match left_out {
-                    Ok(()) => Ok(Rendered::LeftOut),
-                    Err(refusal) => Err(refused(None, refusal.to_string())),
-                };
+                left_out.map_err(|refusal| refused(None, refusal.to_string()))?;
+                return Ok(Rendered::LeftOut);
             }
             let object = changed.get_or_insert_with(|| part.object.clone());
             for patch in rule.json_patch_overrides.as_deref().unwrap_or_default() {
@@ -97,10 +95,7 @@ fn apply(
 /// Returns an error message if overrides may not change this path. They can't change the object's identity, its status,
 /// or metadata other than labels and annotations.
 fn out_of_bounds(path: &Pointer) -> Option<String> {
-    let tokens: Vec<_> = path
-        .tokens()
-        .map(|token| token.decoded().into_owned())
-        .collect();
+    let tokens = decoded(path);
     let tokens: Vec<&str> = tokens.iter().map(String::as_str).collect();
     let what = match tokens.as_slice() {
         [] => "the object as a whole can't be replaced; name a field",
@@ -119,6 +114,11 @@ fn out_of_bounds(path: &Pointer) -> Option<String> {
         _ => return None,
     };
     Some(what.to_owned())
+}
+
+fn decoded(path: &Pointer) -> Vec<String> {
+    let tokens = path.tokens();
+    tokens.map(|token| token.decoded().into_owned()).collect()
 }
 
 /// Explains why a patch operation failed, by finding the first segment of its path that does not exist.

@@ -105,11 +105,16 @@ fn left(leftovers: &[String]) -> String {
     let Some(first) = leftovers.first() else {
         return String::new();
     };
-    let more = match leftovers.len() {
-        1 => String::new(),
-        number => format!(" and {} more", number - 1),
-    };
+    let more = and_more(leftovers.len());
     format!("; no longer placed but not deleted yet: {first}{more}")
+}
+
+/// The text that follows the first of `total` items.
+fn and_more(total: usize) -> String {
+    match total {
+        1 => String::new(),
+        total => format!(" and {} more", total - 1),
+    }
 }
 
 fn available(
@@ -136,28 +141,19 @@ fn available(
         .map(|m| &m.id)
         .min();
     let zero = scaled_to_zero(manifests);
-    match untracked {
-        Some(id) => {
-            let message = format!(
+    let (reason, message) = match untracked {
+        Some(id) => (
+            BindingReason::NotAllWorkAreAvailabilityTrackable,
+            format!(
                 "All objects are applied; the availability of some can't be tracked; the first is {id}{zero}"
-            );
-            (
-                Stage::Available,
-                Status::True,
-                BindingReason::NotAllWorkAreAvailabilityTrackable,
-                message,
-            )
-        }
-        None => {
-            let message = format!("All objects are available{zero}");
-            (
-                Stage::Available,
-                Status::True,
-                BindingReason::AllWorkAreAvailable,
-                message,
-            )
-        }
-    }
+            ),
+        ),
+        None => (
+            BindingReason::AllWorkAreAvailable,
+            format!("All objects are available{zero}"),
+        ),
+    };
+    (Stage::Available, Status::True, reason, message)
 }
 
 /// Returns the message suffix for objects that are scaled to zero. Components report this as a condition's reason, but
@@ -168,10 +164,7 @@ fn scaled_to_zero(manifests: &[ManifestOutcome]) -> String {
     let Some(first) = zero().min() else {
         return String::new();
     };
-    let more = match zero().count() {
-        1 => String::new(),
-        number => format!(" and {} more", number - 1),
-    };
+    let more = and_more(zero().count());
     format!("; {SCALED_TO_ZERO}: {first}{more}")
 }
 

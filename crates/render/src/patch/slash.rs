@@ -19,10 +19,7 @@ const FLAT_WITH_DOMAIN: [&str; 7] = [
 
 /// Suggests the escaped path, and reports if that would fail, too. Returns `None` if no key seems to contain a slash.
 pub(super) fn advice(path: &Pointer, op: JsonPatchOperator, object: &Value) -> Option<String> {
-    let given: Vec<String> = path
-        .tokens()
-        .map(|token| token.decoded().into_owned())
-        .collect();
+    let given = super::decoded(path);
     let keys = meant(&given, object);
     let key = keys.iter().find(|key| !given.contains(key))?;
     let meant = PointerBuf::from_tokens(keys.iter().map(String::as_str));
