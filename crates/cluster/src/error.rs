@@ -127,17 +127,11 @@ impl ApiError {
     }
 
     /// Adds a hint from outside the status. A hint in the status takes precedence.
-    pub(crate) fn hinted(self, hint: Option<Duration>) -> Self {
-        match self {
-            Self::Transient {
-                message,
-                retry_after,
-            } => Self::Transient {
-                message,
-                retry_after: retry_after.or(hint),
-            },
-            other => other,
+    pub(crate) fn hinted(mut self, hint: Option<Duration>) -> Self {
+        if let Self::Transient { retry_after, .. } = &mut self {
+            *retry_after = retry_after.or(hint);
         }
+        self
     }
 
     /// Whether a retry can succeed without any action by a user.

@@ -87,11 +87,12 @@ pub struct NewEvent {
 /// The reporting instance of this process in events. It contains the host name, which is the Pod's name in a cluster.
 #[must_use]
 pub fn instance(program: &str) -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    match host.trim() {
-        "" => program.to_owned(),
-        host => format!("{program}-{host}"),
-    }
+    hostname().map_or_else(|| program.to_owned(), |host| format!("{program}-{host}"))
+}
+
+pub(crate) fn hostname() -> Option<String> {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
+    Some(host.trim().to_owned()).filter(|host| !host.is_empty())
 }
 
 /// A reference to an object.

@@ -9,7 +9,7 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use kube::Client;
 use kube::client::Body;
 use kube::core::Status;
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
 
 use crate::clock;
 use crate::error::ApiError;
@@ -83,7 +83,7 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Fa
 }
 
 /// Caches decode texts, too. With the same input type, there is only one decoder per type.
-pub(crate) fn decode<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
+pub(crate) fn decode<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, ApiError> {
     serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
 }
 

@@ -56,17 +56,12 @@ fn parse(text: &str) -> Option<(Mode, Choice)> {
         "lost" => Mode::Lost,
         _ => return None,
     };
-    let choice = match numbers.split_once('/') {
-        None => Choice {
-            first: numbers.parse().ok()?,
-            step: None,
-        },
-        Some((first, step)) => Choice {
-            first: first.parse().ok()?,
-            step: Some(step.parse().ok()?),
-        },
+    let (first, step) = match numbers.split_once('/') {
+        None => (numbers, None),
+        Some((first, step)) => (first, Some(step.parse().ok()?)),
     };
-    Some((mode, choice))
+    let first = first.parse().ok()?;
+    Some((mode, Choice { first, step }))
 }
 
 fn counts(path: &str) -> bool {
@@ -80,12 +75,9 @@ pub(crate) async fn pass<T>(
     path: &str,
     write: impl Future<Output = Result<T, Failure>>,
 ) -> Result<T, Failure> {
-    let Some((mode, choice)) = *CHOSEN else {
+    let Some((mode, choice)) = CHOSEN.filter(|_| counts(path)) else {
         return write.await;
     };
-    if !counts(path) {
-        return write.await;
-    }
     let number = WRITES.fetch_add(1, Ordering::SeqCst) + 1;
     if !choice.has(number) {
         return write.await;

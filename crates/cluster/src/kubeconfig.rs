@@ -9,8 +9,7 @@ use kube::config::{
     NamedContext,
 };
 
-use crate::target::ConnectError;
-use crate::target::server_of;
+use crate::target::{ConnectError, server_of};
 
 /// Folder in a Pod with the token of its ServiceAccount and the API server's CA.
 const ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -218,14 +217,7 @@ pub fn parse_stored_kubeconfig(bytes: &[u8]) -> Result<Kubeconfig, ConnectError>
     };
     refuse_outside_references(&config)?;
     match current_cluster(&config) {
-        Some(cluster)
-            if cluster
-                .server
-                .as_ref()
-                .is_some_and(|server| !server.is_empty()) =>
-        {
-            Ok(config)
-        }
+        Some(cluster) if !server_of(cluster, None).is_empty() => Ok(config),
         Some(_) => refuse("the cluster of its current context has no server"),
         None => refuse("it has no current context that refers to one of its clusters"),
     }

@@ -127,11 +127,7 @@ impl Election {
 /// A name that no other process has, not even this one after a restart: the host's name and a random number.
 #[must_use]
 pub fn identity() -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let host = match host.trim() {
-        "" => "windlass",
-        host => host,
-    };
+    let host = crate::events::hostname().unwrap_or_else(|| "windlass".to_owned());
     format!("{host}_{:016x}", clock::random())
 }
 

@@ -24,15 +24,6 @@ pub struct TransportLayer {
 }
 
 impl TransportLayer {
-    pub(crate) fn new(requests: RequestCounter, target: String, limit: Duration) -> Self {
-        Self {
-            requests,
-            target,
-            limit,
-            read_only: false,
-        }
-    }
-
     /// Sends only GET requests and dry runs of patches, which can't change anything.
     #[must_use]
     pub fn read_only(mut self, read_only: bool) -> Self {
@@ -46,7 +37,12 @@ impl RequestCounter {
     /// `limit`.
     #[must_use]
     pub fn layer(&self, target: impl Into<String>, limit: Duration) -> TransportLayer {
-        TransportLayer::new(self.clone(), self.name(target.into()), limit)
+        TransportLayer {
+            requests: self.clone(),
+            target: self.name(target.into()),
+            limit,
+            read_only: false,
+        }
     }
 }
 

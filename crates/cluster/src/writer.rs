@@ -169,12 +169,8 @@ impl Writer {
     where
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
-        let kind = K::DynamicType::of(object);
-        decode(
-            &self
-                .put(&url_of(object)?, "", &Body::of(object, &kind)?)
-                .await?,
-        )
+        let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
+        decode(&self.put(&url, "", &Body::of(object, &kind)?).await?)
     }
 
     /// As [`Self::replace`], and ends the tracking of managed fields. That makes the object smaller, and every later
@@ -237,12 +233,8 @@ impl Writer {
     where
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
-        let kind = K::DynamicType::of(object);
-        decode(
-            &self
-                .put(&url_of(object)?, "/status", &Body::of(object, &kind)?)
-                .await?,
-        )
+        let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
+        decode(&self.put(&url, "/status", &Body::of(object, &kind)?).await?)
     }
 
     /// Deletes exactly this object, not a later one of the same name. This succeeds if the object no longer exists.
@@ -334,8 +326,7 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
-        let url =
-            url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
+        let url = url_in(kind, object)?;
         decode(&self.put(&url, "", &Body::of(object, kind)?).await?)
     }
 
@@ -349,8 +340,7 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
-        let url =
-            url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
+        let url = url_in(kind, object)?;
         let body = Body::of(object, kind)?;
         decode(&self.put(&url, "/status", &body).await?)
     }
@@ -390,8 +380,7 @@ impl Writer {
         object: &DynamicObject,
         options: &str,
     ) -> Result<DynamicObject, ApiError> {
-        let url =
-            url::object::<DynamicObject>(kind, object.namespace().as_deref(), &object.name_any())?;
+        let url = url_in(kind, object)?;
         let mut body =
             serde_json::to_value(object).map_err(|error| ApiError::Rejected(error.to_string()))?;
         if let Some(fields) = body.as_object_mut() {
@@ -511,8 +500,7 @@ impl Writer {
         object: &DynamicObject,
         propagation: Propagation,
     ) -> Result<(), ApiError> {
-        let (namespace, name) = (object.namespace(), object.name_any());
-        let url = url::object::<DynamicObject>(kind, namespace.as_deref(), &name)?;
+        let url = url_in(kind, object)?;
         let uid = object.uid();
         let preconditions = serde_json::json!({
             "uid": uid, "resourceVersion": object.resource_version(),
@@ -549,8 +537,11 @@ impl Writer {
 }
 
 fn url_of<K: Resource<DynamicType: KindOf<K>>>(object: &K) -> Result<String, ApiError> {
-    let kind = K::DynamicType::of(object);
-    url::object::<K>(&kind, object.namespace().as_deref(), &object.name_any())
+    url_in(&K::DynamicType::of(object), object)
+}
+
+fn url_in<K: Resource>(kind: &K::DynamicType, object: &K) -> Result<String, ApiError> {
+    url::object::<K>(kind, object.namespace().as_deref(), &object.name_any())
 }
 
 /// Whether the server reports that a JSON patch can't be executed. It then returns 422 without naming an object or a

@@ -18,6 +18,7 @@ use windlass_api::ObjectKey;
 use super::object::{Kind, Object};
 use super::{Unreadable, field};
 use crate::error::{ApiError, chain};
+use crate::exchange::decode;
 
 /// How long a watch lasts, unless the configuration sets another time.
 const WATCH_SECONDS: u32 = 290;
@@ -146,8 +147,7 @@ impl Source {
             ..Default::default()
         };
         let text = self.list(&params, self.only_metadata).await?;
-        let list: List =
-            serde_json::from_str(&text).map_err(|error| ApiError::unreadable(&error))?;
+        let list: List = decode(&text)?;
         let objects = list.items.unwrap_or_default().into_iter();
         let objects = objects.map(|object| read(object.get(), kind, &self.of));
         let some = |text: Option<String>| text.filter(|text| !text.is_empty());
@@ -177,8 +177,7 @@ impl Source {
             ..Default::default()
         };
         let text = self.list(&params, true).await?;
-        let list: List =
-            serde_json::from_str(&text).map_err(|error| ApiError::unreadable(&error))?;
+        let list: List = decode(&text)?;
         Ok(list.metadata.resource_version)
     }
 
@@ -243,22 +242,16 @@ fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
     if let Some(Ok(object)) = changed_object(line).map(|text| kind.decode(text)) {
         return Ok(Event::Put(Sent::Object(object)));
     }
-    let line: Line = serde_json::from_str(line).map_err(|error| ApiError::unreadable(&error))?;
+    let line: Line = decode(line)?;
     let object = line.object.get();
     match line.type_ {
         "ADDED" | "MODIFIED" => Ok(Event::Put(read(object, kind, of)?)),
-        "DELETED" => Ok(Event::Gone(Box::new(bare(object)?))),
+        "DELETED" => Ok(Event::Gone(Box::new(decode::<Bare>(object)?))),
         "BOOKMARK" => {
-            let version = bare(object)?.metadata.resource_version;
+            let version = decode::<Bare>(object)?.metadata.resource_version;
             Ok(Event::Bookmark(version.unwrap_or_default()))
         }
-        _ => {
-            let status = serde_json::from_str(object);
-            Err(status.map_or_else(
-                |error| ApiError::unreadable(&error).into(),
-                |status| Failure::of_status(&status),
-            ))
-        }
+        _ => Err(Failure::of_status(&decode(object)?)),
     }
 }
 
@@ -273,17 +266,13 @@ fn changed_object(line: &str) -> Option<&str> {
     rest.strip_suffix('}')
 }
 
-fn bare(text: &str) -> Result<Bare, ApiError> {
-    serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
-}
-
 /// Decodes an object. This fails only if not even the object's identity can be read.
 fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
     let error = match kind.decode(text) {
         Ok(object) => return Ok(Sent::Object(object)),
         Err(error) => error,
     };
-    let mut metadata = bare(text)?.metadata;
+    let mut metadata = decode::<Bare>(text)?.metadata;
     metadata.managed_fields = None;
     Ok(Sent::Unreadable(Unreadable {
         resource: of.resource.clone(),
