@@ -163,11 +163,9 @@ impl<C: Component> Running<C> {
             &instance(controller.reconciler),
             &controller.registry,
         )?;
-        let components = components(
-            &controller.client,
-            controller.namespace.as_deref(),
-            queue.clone(),
-        );
+        let options = resources::options(queue.clone(), needs_reconcile, |_| {});
+        let namespace = controller.namespace.as_deref();
+        let components = resources::watch("components", &controller.client, namespace, options);
         let wake = {
             let queue = queue.clone();
             Arc::new(move |name: &str, wait: Duration| {
@@ -219,16 +217,7 @@ impl<C: Component> Running<C> {
     }
 }
 
-/// Watches components. A change of the spec, annotations or lifecycle triggers a reconcile. A status change does not.
-fn components<C: Component>(
-    client: &Client,
-    namespace: Option<&str>,
-    queue: Queue<ObjectKey>,
-) -> Cache<DeserializeGuard<C>> {
-    let options = resources::options(queue, needs_reconcile::<DeserializeGuard<C>>, |_| {});
-    resources::watch("components", client, namespace, options)
-}
-
+/// A change of the spec, annotations or lifecycle triggers a reconcile. A status change does not.
 fn needs_reconcile<C: Resource>(old: &C, new: &C) -> bool {
     let (before, after) = (old.meta(), new.meta());
     before.uid != after.uid

@@ -171,9 +171,8 @@ pub fn provided_by(manifest: &Manifest) -> Vec<ProvidedType> {
 }
 
 /// Whether a generated CRD defines a kind as namespaced. `None` if there is no such CRD.
-fn scope_by(crds: &[(ManifestId, bool)], id: &ManifestId) -> Option<bool> {
-    let of_kind =
-        |known: &&(ManifestId, bool)| known.0.group == id.group && known.0.kind == id.kind;
+fn scope_by(crds: &[(ProvidedType, bool)], id: &ManifestId) -> Option<bool> {
+    let of_kind = |(it, _): &&(ProvidedType, bool)| it.group == id.group && it.kind == id.kind;
     crds.iter().find(of_kind).map(|known| known.1)
 }
 
@@ -199,7 +198,7 @@ pub struct Reading<'a> {
 pub struct Parsed {
     manifests: Vec<Manifest>,
     /// Kinds that the generated CRDs define, and whether they are namespaced.
-    defined: Vec<(ManifestId, bool)>,
+    defined: Vec<(ProvidedType, bool)>,
 }
 
 impl Parsed {
@@ -229,12 +228,7 @@ impl Parsed {
             .filter_map(|crd| {
                 let kind = provided_by(crd).pop()?;
                 let scope = crd.object.pointer("/spec/scope").and_then(Value::as_str);
-                let id = ManifestId {
-                    group: kind.group,
-                    kind: kind.kind,
-                    ..ManifestId::default()
-                };
-                Some((id, scope != Some("Cluster")))
+                Some((kind, scope != Some("Cluster")))
             });
         let defined = defined.collect();
         Ok(Self { manifests, defined })

@@ -62,11 +62,7 @@ fn scheduled(one: &Dependent, old: Option<&InventoryItem>) -> InventoryItem {
     let id = one.id();
     let treatment = &one.treatment;
     let order = |order: i32| Some(order).filter(|order| *order != 0);
-    let is_as_before = |old: &&InventoryItem| {
-        old.digest == one.digest
-            && !matches!(old.phase, Phase::ScheduledForDeletion | Phase::Deleting)
-    };
-    let same = old.filter(is_as_before);
+    let same = old.filter(|old| old.digest == one.digest && !old.is_leaving());
     InventoryItem {
         group: id.group.clone(),
         version: id.version.clone(),

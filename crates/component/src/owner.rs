@@ -82,10 +82,8 @@ impl Owner {
                 OwnedBy::Others(annotation.unwrap_or(hash).clone())
             }
             None => {
-                let owners = meta.owner_references.iter().flatten();
-                let controller = owners
-                    .into_iter()
-                    .find(|owner| owner.controller == Some(true));
+                let mut owners = meta.owner_references.iter().flatten();
+                let controller = owners.find(|owner| owner.controller == Some(true));
                 controller.map_or(OwnedBy::Nobodys, |owner| {
                     OwnedBy::Others(format!("{} {}", owner.kind, owner.name))
                 })

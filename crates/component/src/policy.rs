@@ -17,6 +17,33 @@ pub const ORDERS: std::ops::RangeInclusive<i32> = -32_768..=32_767;
 /// Default interval at which an unchanged object is applied again.
 pub const REAPPLY_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
+// The values of the policy annotations.
+const ADOPTION: &[(&str, AdoptionPolicy)] = &[
+    ("if-unowned", AdoptionPolicy::IfUnowned),
+    ("never", AdoptionPolicy::Never),
+    ("always", AdoptionPolicy::Always),
+];
+const RECONCILE: &[(&str, ReconcilePolicy)] = &[
+    ("on-object-change", ReconcilePolicy::OnObjectChange),
+    (
+        "on-object-or-component-change",
+        ReconcilePolicy::OnObjectOrComponentChange,
+    ),
+    ("once", ReconcilePolicy::Once),
+];
+const UPDATE: &[(&str, UpdatePolicy)] = &[
+    ("replace", UpdatePolicy::Replace),
+    ("ssa-merge", UpdatePolicy::SsaMerge),
+    ("ssa-override", UpdatePolicy::SsaOverride),
+    ("recreate", UpdatePolicy::Recreate),
+];
+const DELETE: &[(&str, DeletePolicy)] = &[
+    ("delete", DeletePolicy::Delete),
+    ("orphan", DeletePolicy::Orphan),
+    ("orphan-on-apply", DeletePolicy::OrphanOnApply),
+    ("orphan-on-delete", DeletePolicy::OrphanOnDelete),
+];
+
 /// What to do if an object already exists.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, Hash, JsonSchema)]
 pub enum AdoptionPolicy {
@@ -141,39 +168,16 @@ impl Treatment {
     /// An annotation is invalid. The message names it and the allowed values.
     pub fn of(object: &Value, reconciler: &str, defaults: Policies) -> Result<Self, Error> {
         let annotations = Annotations { object, reconciler };
-        let mut policies = defaults;
-        let given = |name, known| annotations.word(name, known);
-        if let Some(at) = given(
-            "adoption-policy",
-            &["if-unowned", "never", "always"] as &[&str],
-        )? {
-            use AdoptionPolicy::{Always, IfUnowned, Never};
-            policies.adoption = [IfUnowned, Never, Always][at];
-        }
-        if let Some(at) = given(
-            "reconcile-policy",
-            &["on-object-change", "on-object-or-component-change", "once"],
-        )? {
-            use ReconcilePolicy::{OnObjectChange, OnObjectOrComponentChange, Once};
-            policies.reconcile = [OnObjectChange, OnObjectOrComponentChange, Once][at];
-        }
-        if let Some(at) = given(
-            "update-policy",
-            &["replace", "ssa-merge", "ssa-override", "recreate"],
-        )? {
-            use UpdatePolicy::{Recreate, Replace, SsaMerge, SsaOverride};
-            policies.update = [Replace, SsaMerge, SsaOverride, Recreate][at];
-        }
-        if let Some(at) = given(
-            "delete-policy",
-            &["delete", "orphan", "orphan-on-apply", "orphan-on-delete"],
-        )? {
-            use DeletePolicy::{Delete, Orphan, OrphanOnApply, OrphanOnDelete};
-            policies.delete = [Delete, Orphan, OrphanOnApply, OrphanOnDelete][at];
-        }
-        if let Some(interval) = annotations.duration("reapply-interval")? {
-            policies.reapply = interval;
-        }
+        let policies = Policies {
+            adoption: annotations.choice("adoption-policy", ADOPTION, defaults.adoption)?,
+            reconcile: annotations.choice("reconcile-policy", RECONCILE, defaults.reconcile)?,
+            update: annotations.choice("update-policy", UPDATE, defaults.update)?,
+            delete: annotations.choice("delete-policy", DELETE, defaults.delete)?,
+            reapply: annotations
+                .duration("reapply-interval")?
+                .unwrap_or(defaults.reapply),
+            ..defaults
+        };
         for unknown in ["purge-order", "status-hint"] {
             if annotations.get(unknown).is_some() {
                 return Err(annotations.invalid(unknown, "is not supported; remove it"));
@@ -198,16 +202,17 @@ impl Annotations<'_> {
         all.get(format!("{}/{name}", self.reconciler))?.as_str()
     }
 
-    /// Returns the index of an annotation's value in `known`.
-    fn word(&self, name: &str, known: &[&str]) -> Result<Option<usize>, Error> {
+    /// Looks up an annotation's value in `known`. Returns `default` if there is no such annotation.
+    fn choice<T: Copy>(&self, name: &str, known: &[(&str, T)], default: T) -> Result<T, Error> {
         let Some(given) = self.get(name) else {
-            return Ok(None);
+            return Ok(default);
         };
         let plain = |word: &str| word.replace('-', "").to_ascii_lowercase();
-        match known.iter().position(|word| plain(word) == plain(given)) {
-            Some(at) => Ok(Some(at)),
-            None => Err(self.invalid(name, &format!("must be one of {}", known.join(", ")))),
-        }
+        let found = known.iter().find(|(word, _)| plain(word) == plain(given));
+        found.map(|(_, value)| *value).ok_or_else(|| {
+            let words: Vec<&str> = known.iter().map(|(word, _)| *word).collect();
+            self.invalid(name, &format!("must be one of {}", words.join(", ")))
+        })
     }
 
     fn order(&self, name: &str) -> Result<i32, Error> {

@@ -138,11 +138,13 @@ pub struct SecretKeyReference {
 }
 
 /// Wraps a custom [`Reference`] in a spec. It serializes as the inner value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Deserialize)]
+#[serde(transparent)]
 pub struct Ref<T>(pub T);
 
 /// A reference that may be missing while the component is being deleted. It serializes as the inner value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, Deserialize)]
+#[serde(transparent)]
 pub struct NotOnDeletion<T>(pub T);
 
 /// The JSON form of a reference to a whole ConfigMap or Secret.
@@ -249,18 +251,6 @@ impl<'de> Deserialize<'de> for SecretKeyReference {
         let OfKey { name, key } = OfKey::deserialize(deserializer)?;
         let (name, key) = (name.into_owned(), key.into_owned());
         Ok(Self { name, key })
-    }
-}
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Ref<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(deserializer).map(Self)
-    }
-}
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for NotOnDeletion<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(deserializer).map(Self)
     }
 }
 

@@ -36,34 +36,23 @@ pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Tran
         before: before.unwrap_or_default(),
         after: new.conditions.as_deref().unwrap_or_default(),
     };
-    let mut events = Vec::new();
-    events.extend(
-        changed
-            .to(Type::ConfigurationValid, Status::False)
-            .map(|one| event(one, true, "ConfigurationInvalid", VALIDATE)),
-    );
-    events.extend(
-        changed
-            .to(Type::Degraded, Status::True)
-            .map(|one| event(one, true, "RuntimeDegraded", OBSERVE)),
-    );
-    if let Some(recovered) = changed.recovered() {
-        events.push(event(recovered, false, "RuntimeRecovered", OBSERVE));
-    }
-    events.extend(
-        changed
-            .to(Type::Progressing, Status::True)
-            .map(|one| event(one, false, "RuntimeProgressing", RECONCILE)),
-    );
-    events.extend(changed.to(Type::Ready, Status::True).map(|one| {
-        let reason = if one.reason == Reason::ScaledToZero.as_str() {
-            "RuntimeScaledToZero"
-        } else {
-            "RuntimeReady"
-        };
-        event(one, false, reason, OBSERVE)
-    }));
-    events
+    let invalid = changed.to(Type::ConfigurationValid, Status::False);
+    let degraded = changed.to(Type::Degraded, Status::True);
+    let recovered = changed.recovered();
+    let progressing = changed.to(Type::Progressing, Status::True);
+    let ready = changed.to(Type::Ready, Status::True);
+    let ready_reason = match ready {
+        Some(one) if one.reason == Reason::ScaledToZero.as_str() => "RuntimeScaledToZero",
+        _ => "RuntimeReady",
+    };
+    let events = [
+        invalid.map(|one| event(one, true, "ConfigurationInvalid", VALIDATE)),
+        degraded.map(|one| event(one, true, "RuntimeDegraded", OBSERVE)),
+        recovered.map(|one| event(one, false, "RuntimeRecovered", OBSERVE)),
+        progressing.map(|one| event(one, false, "RuntimeProgressing", RECONCILE)),
+        ready.map(|one| event(one, false, ready_reason, OBSERVE)),
+    ];
+    events.into_iter().flatten().collect()
 }
 
 /// The event for each failed reconcile.

@@ -17,8 +17,11 @@ pub fn first(wanted: &Value, live: &Value) -> Option<String> {
     let path = "/spec/template/spec";
     let (wanted, live) = (wanted.pointer(path)?, live.pointer(path)?);
     let found = pod(wanted, live).or_else(|| {
-        let named = |pod: &Value| pod.pointer("/containers/0").cloned();
-        let inside = container(&named(wanted)?, &own_container(wanted, live)?)?;
+        let own = wanted.pointer("/containers/0")?;
+        let name = own.get("name")?;
+        // Our container may be at any position in the live list.
+        let mut containers = items(live, "containers").iter();
+        let inside = container(own, containers.find(|it| it["name"] == *name)?)?;
         Some(format!("/containers/0{inside}"))
     })?;
     Some(format!("{path}{found}"))
@@ -98,15 +101,6 @@ fn extra_field(wanted: &Value, live: &Value) -> Option<String> {
 /// Whether a value is a default of the API server.
 fn is_default(field: &str, value: &Value) -> bool {
     field == "procMount" && value == "Default"
-}
-
-/// Our container, at any position in the list.
-fn own_container(wanted: &Value, live: &Value) -> Option<Value> {
-    let name = wanted.pointer("/containers/0/name")?;
-    let mut containers = live["containers"].as_array()?.iter();
-    containers
-        .find(|container| container["name"] == *name)
-        .cloned()
 }
 
 fn is_set(value: &Value) -> bool {

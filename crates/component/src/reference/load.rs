@@ -14,6 +14,7 @@ use futures::future::BoxFuture;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::Client;
+use serde::Deserialize;
 use serde_json::Value;
 use windlass_cluster::Writer;
 use windlass_status::Digest;
@@ -196,28 +197,24 @@ impl Loaded {
         let parse = |error: serde_json::Error| Error::Failed(error.to_string());
         let digest = match found.kind {
             CONFIG_MAP => {
-                let OfObject { name } =
-                    serde_json::from_value(found.value.clone()).map_err(parse)?;
-                let data = data_of(self.config_map_object(&name, namespace)?);
+                let OfObject { name } = Deserialize::deserialize(&found.value).map_err(parse)?;
+                let data = self.config_map_object(&name, namespace)?.data.as_ref();
                 Digest::of_json(&serde_json::json!(data))
             }
             SECRET => {
-                let OfObject { name } =
-                    serde_json::from_value(found.value.clone()).map_err(parse)?;
+                let OfObject { name } = Deserialize::deserialize(&found.value).map_err(parse)?;
                 let data = self.secret_object(&name, namespace)?.data.as_ref();
                 Digest::of_json(&serde_json::json!(data))
             }
             CONFIG_MAP_KEY => {
-                let OfKey { name, key } =
-                    serde_json::from_value(found.value.clone()).map_err(parse)?;
+                let OfKey { name, key } = Deserialize::deserialize(&found.value).map_err(parse)?;
                 let object = self.config_map_object(&name, namespace)?;
-                let value = data_of(object).and_then(|data| data.get(&*key));
+                let value = object.data.as_ref().and_then(|data| data.get(&*key));
                 let missing = || missing_key("ConfigMap", namespace, &name, &key);
                 Digest::of_bytes(value.ok_or_else(missing)?.as_bytes())
             }
             _ => {
-                let OfKey { name, key } =
-                    serde_json::from_value(found.value.clone()).map_err(parse)?;
+                let OfKey { name, key } = Deserialize::deserialize(&found.value).map_err(parse)?;
                 let object = self.secret_object(&name, namespace)?;
                 let value = object.data.as_ref().and_then(|data| data.get(&*key));
                 let missing = || missing_key("Secret", namespace, &name, &key);
@@ -265,7 +262,7 @@ impl Loaded {
     pub fn config_map(&self, reference: &ConfigMapReference) -> Result<&Strings, Error> {
         static NONE: Strings = BTreeMap::new();
         let object = self.config_map_object(&reference.name, "")?;
-        Ok(data_of(object).unwrap_or(&NONE))
+        Ok(object.data.as_ref().unwrap_or(&NONE))
     }
 
     /// A value of a ConfigMap.
@@ -274,7 +271,8 @@ impl Loaded {
     /// See [`Self::config_map`].
     pub fn config_map_key(&self, reference: &ConfigMapKeyReference) -> Result<&str, Error> {
         let ConfigMapKeyReference { name, key } = reference;
-        let value = data_of(self.config_map_object(name, "")?).and_then(|data| data.get(key));
+        let data = self.config_map_object(name, "")?.data.as_ref();
+        let value = data.and_then(|data| data.get(key));
         value
             .map(String::as_str)
             .ok_or_else(|| missing_key("ConfigMap", "", name, key))
@@ -382,10 +380,6 @@ fn quotations(value: &ByteString) -> Vec<String> {
     }
     texts.retain(|text| text.len() >= SHORTEST_SECRET);
     texts
-}
-
-fn data_of(object: &ConfigMap) -> Option<&Strings> {
-    object.data.as_ref()
 }
 
 fn name(value: &Value) -> String {

@@ -84,17 +84,13 @@ fn pod(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
         return pod;
     };
     // The API server drops empty values, which would look like drift.
-    if let Some(selector) = scheduling
-        .node_selector
-        .as_ref()
-        .filter(|all| !all.is_empty())
+    if let Some(selector) = &scheduling.node_selector
+        && !selector.is_empty()
     {
         pod["nodeSelector"] = json!(selector);
     }
-    if let Some(tolerations) = scheduling
-        .tolerations
-        .as_ref()
-        .filter(|all| !all.is_empty())
+    if let Some(tolerations) = &scheduling.tolerations
+        && !tolerations.is_empty()
     {
         pod["tolerations"] = tolerations.iter().map(toleration).collect();
     }
