@@ -17,7 +17,7 @@ use windlass_status::Digest;
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Ask, Http, same_origin};
 use crate::oci::registry::{Registry, Repository, sha256};
-use crate::oci::{challenge, chart_in, may_ask, repositories, tags};
+use crate::oci::{challenge, chart_in, check_rate_limit, repositories, tags};
 use crate::source::{Protocol, Source, is_repository_name};
 
 /// Limits for one download.
@@ -133,7 +133,7 @@ async fn by_manifest(
         .credentials
         .as_ref()
         .filter(|_| same_origin(url, &source.url));
-    may_ask(url)?;
+    check_rate_limit(url)?;
     let registry = Registry::open(http, url, credentials).await?;
     let repository = registry.repository(name);
     let body = http

@@ -181,10 +181,10 @@ impl Inputs<'_> {
 
     /// Whether the spec has changed since the last status, or the credentials since the last attempt.
     fn is_changed(&self) -> bool {
-        self.current.observed_generation != Some(self.generation) || self.is_elsewhere()
+        self.current.observed_generation != Some(self.generation) || self.has_new_settings()
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn has_new_settings(&self) -> bool {
         let last = self.current.attempted_spec_digest.as_deref();
         self.spec_digest
             .is_some_and(|digest| last.is_none_or(|last| !digest.is(last)))

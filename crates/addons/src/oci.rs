@@ -51,7 +51,7 @@ use windlass_cluster::clock::{self, Instant};
 
 use self::chart::Found;
 pub(crate) use self::chart::chart_in;
-pub(crate) use self::held::check as may_ask;
+pub(crate) use self::held::check as check_rate_limit;
 use self::registry::{AT_ONCE, Registry};
 use crate::catalogue::{Catalogue, Collector, InUse, Skipped, is_chart_name};
 use crate::failure::{Failure, Fault};

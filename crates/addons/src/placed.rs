@@ -145,8 +145,8 @@ fn delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration 
         SignedDuration::try_from(asked).map_or(MAX_RETRY_AFTER, |asked| asked.min(MAX_RETRY_AFTER))
     });
     let own = schedule::stretch(grown, jitter);
-    let distance = own.max(schedule::stretch(asked, jitter.abs()));
-    SignedDuration::from_secs(distance.as_secs_f64().ceil() as i64)
+    let duration = own.max(schedule::stretch(asked, jitter.abs()));
+    SignedDuration::from_secs(duration.as_secs_f64().ceil() as i64)
 }
 
 fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
@@ -166,11 +166,11 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
         build(READY, ready.is, &ready.why),
         build(RENDERED, rendered.is, &rendered.why),
     ];
-    match ready.beside {
-        Beside::Nothing => {}
-        Beside::Stalled => all.push(build(STALLED, Status::True, &ready.why)),
-        Beside::Waiting => all.push(build(RECONCILING, Status::True, &ready.why)),
-        Beside::Retrying => {
+    match ready.extra {
+        ExtraCondition::Nothing => {}
+        ExtraCondition::Stalled => all.push(build(STALLED, Status::True, &ready.why)),
+        ExtraCondition::Waiting => all.push(build(RECONCILING, Status::True, &ready.why)),
+        ExtraCondition::Retrying => {
             let why = Why::new("ProgressingWithRetry", &ready.why.message);
             all.push(build(RECONCILING, Status::True, &why));
         }
@@ -180,7 +180,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
 
 /// The abnormal condition that accompanies Ready.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Beside {
+enum ExtraCondition {
     Nothing,
     Stalled,
     Waiting,
@@ -191,42 +191,44 @@ enum Beside {
 struct Assessment {
     is: Status,
     why: Why,
-    beside: Beside,
+    extra: ExtraCondition,
 }
 
 fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
-    let assess = |is, why: &Why, beside| Assessment {
+    let assess = |is, why: &Why, extra| Assessment {
         is,
         why: why.clone(),
-        beside,
+        extra,
     };
-    let both = |rendered, why: &Why, beside| {
+    let both = |rendered, why: &Why, extra| {
         (
-            assess(rendered, why, beside),
-            assess(Status::False, why, beside),
+            assess(rendered, why, extra),
+            assess(Status::False, why, extra),
         )
     };
     let placed = match inputs.outcome {
-        Outcome::Refused(why) => return both(Status::False, why, Beside::Stalled),
-        Outcome::Waits(why) => return both(Status::Unknown, why, Beside::Waiting),
-        Outcome::Failed(why, _) => return both(Status::False, why, Beside::Retrying),
+        Outcome::Refused(why) => return both(Status::False, why, ExtraCondition::Stalled),
+        Outcome::Waits(why) => return both(Status::Unknown, why, ExtraCondition::Waiting),
+        Outcome::Failed(why, _) => return both(Status::False, why, ExtraCondition::Retrying),
         Outcome::Rendered(placed) => placed,
     };
     let rendered = Why::new(RENDERED, rendered_message(inputs.known));
-    let rendered = assess(Status::True, &rendered, Beside::Nothing);
+    let rendered = assess(Status::True, &rendered, ExtraCondition::Nothing);
     let no =
-        |reason, message: &str, beside| assess(Status::False, &Why::new(reason, message), beside);
+        |reason, message: &str, extra| assess(Status::False, &Why::new(reason, message), extra);
     let ready = match placed {
         Placed::Available(message) => assess(
             Status::True,
             &Why::new("Available", message),
-            Beside::Nothing,
+            ExtraCondition::Nothing,
         ),
-        Placed::Progressing(message) => no("PlacementProgressing", message, Beside::Waiting),
-        Placed::Failing(message) => no("PlacementFailing", message, Beside::Retrying),
-        Placed::Failed(message) => no("PlacementFailed", message, Beside::Stalled),
-        Placed::Waits(why) => assess(Status::False, why, Beside::Waiting),
-        Placed::Refused(why) => assess(Status::False, why, Beside::Stalled),
+        Placed::Progressing(message) => {
+            no("PlacementProgressing", message, ExtraCondition::Waiting)
+        }
+        Placed::Failing(message) => no("PlacementFailing", message, ExtraCondition::Retrying),
+        Placed::Failed(message) => no("PlacementFailed", message, ExtraCondition::Stalled),
+        Placed::Waits(why) => assess(Status::False, why, ExtraCondition::Waiting),
+        Placed::Refused(why) => assess(Status::False, why, ExtraCondition::Stalled),
     };
     (rendered, ready)
 }

@@ -31,11 +31,11 @@ pub use crate::render_error::{RenderError, RenderFault};
 
 const AT_ONCE: usize = 2;
 /// Increment this when the processing of Helm's output changes. That makes the hub render all Addons again.
-const MEANING: u32 = 1;
+const DIGEST_VERSION: u32 = 1;
 /// The timeout for `helm version`. Helm can take seconds to start on a busy machine.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a failed version check is cached. Each check may block for its full timeout.
-const ASKED_AGAIN: Duration = Duration::from_secs(15);
+const RECHECK_AFTER: Duration = Duration::from_secs(15);
 /// Helm's limit on the length of a release name.
 const LONGEST_RELEASE: usize = 53;
 
@@ -85,7 +85,7 @@ impl RenderRequest {
     #[must_use]
     pub fn digest(&self, helm_version: &str) -> Digest {
         let mut all = json!({
-            "meaning": MEANING,
+            "meaning": DIGEST_VERSION,
             "helm": helm_version,
             "chart": self.chart_digest,
             "release": self.release,
@@ -179,7 +179,7 @@ struct Known {
 enum Answer {
     Version(String),
     /// The error, and the time of the check.
-    Useless(RenderError, Instant),
+    Unusable(RenderError, Instant),
 }
 
 impl Known {
@@ -187,7 +187,7 @@ impl Known {
     fn holds(&self, path: &Path, file: File, now: Instant) -> bool {
         let is_fresh = match &self.answer {
             Answer::Version(_) => true,
-            Answer::Useless(_, at) => now.saturating_duration_since(*at) < ASKED_AGAIN,
+            Answer::Unusable(_, at) => now.saturating_duration_since(*at) < RECHECK_AFTER,
         };
         self.path == path && self.file == file && is_fresh
     }
@@ -280,12 +280,12 @@ impl Renderer {
             None => match self.ask(&path).await {
                 Ok(version) => Answer::Version(version),
                 Err(error) if error.fault == RenderFault::HelmFailed => return Err(error),
-                Err(error) => Answer::Useless(error, clock::monotonic()),
+                Err(error) => Answer::Unusable(error, clock::monotonic()),
             },
         };
         let detected = match &answer {
             Answer::Version(version) => Ok(version.clone()),
-            Answer::Useless(error, _) => Err(error.clone()),
+            Answer::Unusable(error, _) => Err(error.clone()),
         };
         *known = Some(Known {
             path: path.clone(),
@@ -307,7 +307,7 @@ impl Renderer {
             RenderError::new(RenderFault::HelmNotUsable, what)
         };
         let limits = Limits {
-            time: ANSWERS_WITHIN,
+            time: VERSION_TIMEOUT,
             ..self.limits.clone()
         };
         let ended = child::run(helm, &arguments, scratch.path(), &limits).await;
@@ -317,7 +317,7 @@ impl Renderer {
                 let what = format!(
                     "{} did not answer `helm version` within {} s",
                     helm.display(),
-                    ANSWERS_WITHIN.as_secs()
+                    VERSION_TIMEOUT.as_secs()
                 );
                 RenderError::new(RenderFault::TimeLimit, what)
             }

@@ -83,19 +83,19 @@ pub fn next(
 }
 
 /// Applies up to ±10 % of jitter to a delay, and rounds it to milliseconds.
-pub(crate) fn stretch(distance: SignedDuration, jitter: f64) -> SignedDuration {
+pub(crate) fn stretch(duration: SignedDuration, jitter: f64) -> SignedDuration {
     let jitter = if jitter.is_nan() { 0.0 } else { jitter };
-    let seconds = distance.as_secs_f64() * (1.0 + JITTER * jitter.clamp(-1.0, 1.0));
+    let seconds = duration.as_secs_f64() * (1.0 + JITTER * jitter.clamp(-1.0, 1.0));
     SignedDuration::from_millis((seconds * 1e3).round() as i64)
 }
 
-fn after(now: Timestamp, distance: SignedDuration) -> Timestamp {
-    let bound = if distance.is_negative() {
+fn after(now: Timestamp, duration: SignedDuration) -> Timestamp {
+    let bound = if duration.is_negative() {
         Timestamp::MIN
     } else {
         Timestamp::MAX
     };
-    now.checked_add(distance).unwrap_or(bound)
+    now.checked_add(duration).unwrap_or(bound)
 }
 
 fn whole(at: Timestamp) -> Timestamp {

@@ -369,8 +369,8 @@ fn for_others(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
     if wanting().any(|placement| placement == case.placement) {
         return Some(Verdict::Hold(Hold::Wanted));
     }
-    if let Some(heir) = wanting().min().filter(|_| !case.is_terminating) {
-        return Some(Verdict::HandOver(heir.clone()));
+    if let Some(successor) = wanting().min().filter(|_| !case.is_terminating) {
+        return Some(Verdict::HandOver(successor.clone()));
     }
     // Earlier hub versions placed the hub's own objects. Release them, or they would be deleted with their owner.
     if case.is_adopted || case.is_kept || is_own(case.id) {

@@ -34,7 +34,7 @@ fn verdict(
     change(&mut case);
     match decide(&case) {
         Verdict::Delete(_) => "Delete".to_owned(),
-        Verdict::HandOver(heir) => format!("HandOver {heir}"),
+        Verdict::HandOver(successor) => format!("HandOver {successor}"),
         Verdict::Hold(Hold::Undecided(placement)) => format!("Undecided {placement}"),
         Verdict::Hold(hold) => format!("{hold:?}"),
         other => format!("{other:?}"),

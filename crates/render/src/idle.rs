@@ -94,8 +94,8 @@ impl Override<'_> {
                     to Cluster, or create a ResourceOverride"
                 .to_owned();
         };
-        let mut namesakes = placements.iter().filter(|other| self.may_mean(other));
-        match namesakes.next() {
+        let mut same_name = placements.iter().filter(|other| self.may_mean(other));
+        match same_name.next() {
             Some(other) => {
                 let scope = match other.key.namespace {
                     Some(_) => ResourceScope::Namespaced,

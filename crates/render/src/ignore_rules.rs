@@ -66,7 +66,7 @@ fn mistake(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
     }
     rule.json_pointers.iter().find_map(|pointer| {
         let names: Vec<&str> = pointer.split('/').skip(1).collect();
-        let advice = matching.iter().map(|object| dead_end(&names, object));
+        let advice = matching.iter().map(|object| pointer_advice(&names, object));
         let advice = advice.collect::<Option<Vec<_>>>()?.pop()?;
         Some(format!("matches no field with {pointer}: {advice}"))
     })
@@ -74,21 +74,21 @@ fn mistake(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
 
 /// Returns advice if a JSON pointer can never match a field. A field that is only missing from the manifest gets no
 /// advice, because it may exist on a cluster.
-fn dead_end(names: &[&str], value: &Value) -> Option<&'static str> {
+fn pointer_advice(names: &[&str], value: &Value) -> Option<&'static str> {
     match (names, value) {
         (["metadata", "labels" | "annotations", _, _, ..], _) => {
             Some("write a / inside a key as ~1")
         }
         ([] | ["*"], _) | (_, Value::Null) => None,
         (["*", rest @ ..], Value::Array(items)) => {
-            let advice = items.iter().map(|item| dead_end(rest, item));
+            let advice = items.iter().map(|item| pointer_advice(rest, item));
             advice.collect::<Option<Vec<_>>>()?.pop()
         }
         ([name, rest @ ..], Value::Array(items)) => match name.parse::<usize>() {
-            Ok(index) => dead_end(rest, items.get(index)?),
+            Ok(index) => pointer_advice(rest, items.get(index)?),
             Err(_) => Some("name an item of a list by its index, or all items by *"),
         },
-        ([name, rest @ ..], Value::Object(fields)) => dead_end(
+        ([name, rest @ ..], Value::Object(fields)) => pointer_advice(
             rest,
             fields.get(&name.replace("~1", "/").replace("~0", "~"))?,
         ),

@@ -271,7 +271,7 @@ mod tests {
         }
     }
 
-    fn told(manifests: &[ManifestOutcome]) -> Vec<(Stage, Status, BindingReason)> {
+    fn summary(manifests: &[ManifestOutcome]) -> Vec<(Stage, Status, BindingReason)> {
         super::conditions(manifests, &[])
             .conditions
             .into_iter()
@@ -340,7 +340,7 @@ mod tests {
             ),
         ];
         for (manifests, expected) in rows {
-            assert_eq!(told(&manifests), expected, "{manifests:?}");
+            assert_eq!(summary(&manifests), expected, "{manifests:?}");
         }
     }
 
@@ -351,8 +351,8 @@ mod tests {
             manifest("a", None, Some(Availability::Failed(why.into()))),
             manifest("b", None, Some(Availability::NotYet("Waits".into()))),
         ];
-        let told = super::conditions(&manifests, &[]);
-        let (stage, status, reason, message) = &told.conditions[1];
+        let summary = super::conditions(&manifests, &[]);
+        let (stage, status, reason, message) = &summary.conditions[1];
         assert_eq!(
             (*stage, *status, *reason),
             (
@@ -366,7 +366,7 @@ mod tests {
             &format!("2 objects are not available; the first is ConfigMap a: {why}")
         );
         let at = Timestamp::from_second(1).unwrap();
-        let listed: Vec<_> = told
+        let listed: Vec<_> = summary
             .failed_placements(&[], at)
             .into_iter()
             .map(|failed| (failed.condition.reason, failed.condition.message))
@@ -390,8 +390,8 @@ mod tests {
                 .zip(available)
                 .map(|(name, available)| manifest(name, None, Some(available.clone())));
             let manifests: Vec<ManifestOutcome> = manifests.rev().collect();
-            let told = super::conditions(&manifests, &[]);
-            let (_, status, reason, message) = told.conditions[1].clone();
+            let summary = super::conditions(&manifests, &[]);
+            let (_, status, reason, message) = summary.conditions[1].clone();
             assert_eq!(status, Status::True);
             (reason.as_str(), message)
         };
@@ -444,11 +444,11 @@ mod tests {
             .map(|n| manifest(&format!("m{n:03}"), failed, None))
             .collect::<Vec<_>>();
         let at = |second| Timestamp::from_second(second).unwrap();
-        let told = super::conditions(&manifests, &[]);
-        let first = told.failed_placements(&[], at(1));
+        let summary = super::conditions(&manifests, &[]);
+        let first = summary.failed_placements(&[], at(1));
         assert_eq!(first.len(), LIMIT);
         assert_eq!(first[0].identifier.name, "m000");
         assert_eq!(first[0].condition.observed_generation, Some(3));
-        assert_eq!(told.failed_placements(&first, at(9)), first);
+        assert_eq!(summary.failed_placements(&first, at(9)), first);
     }
 }

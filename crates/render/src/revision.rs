@@ -15,7 +15,7 @@ use windlass_status::digest::Digest;
 const HASH_DIGITS: usize = 8;
 /// The maximum assumed clock skew between clusters. An AppliedWork without a recorded version belongs to another
 /// placement if it predates the current placement by more than this.
-const CLOCKS_DIFFER: SignedDuration = SignedDuration::from_mins(10);
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(10);
 
 /// A version of a placement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -245,7 +245,7 @@ fn is_older(work: &AppliedWork, placement: Option<Timestamp>) -> bool {
     let created = work.metadata.creation_timestamp.as_ref();
     created
         .zip(placement)
-        .is_some_and(|(created, placement)| placement.duration_since(created.0) > CLOCKS_DIFFER)
+        .is_some_and(|(created, placement)| placement.duration_since(created.0) > MAX_CLOCK_SKEW)
 }
 
 /// Reports that the hub left a cluster unchanged because it does not know the version there.

@@ -168,11 +168,11 @@ fn applied_work_without_a_version_is_attributed_by_age() {
     }
     let plain = digest("old").to_string();
     for (reported, expected) in [(2, Standing::Kept(Unknown::Placement)), (4, Standing::Ours)] {
-        let told = Known {
+        let with_report = Known {
             reported: Some(Timestamp::from_second(reported * HOUR).unwrap()),
             ..young.clone()
         };
-        let standing = judge(&work(Some(&plain)), digest("wanted"), &told);
+        let standing = judge(&work(Some(&plain)), digest("wanted"), &with_report);
         assert_eq!(standing, expected, "reported on after {reported} h");
     }
     let mut empty = work(None);

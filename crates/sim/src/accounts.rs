@@ -73,7 +73,7 @@ impl State {
     }
 
     /// Writes a non-expiring token into a Secret of type `kubernetes.io/service-account-token`, unless it has one.
-    pub(crate) fn see_to_token(&mut self, place: &Place) {
+    pub(crate) fn reconcile_token(&mut self, place: &Place) {
         let Some(secret) = self.store.at(&place.resource, &place.key).map(Arc::clone) else {
             return;
         };

@@ -79,7 +79,7 @@ impl State {
             };
             let mut rules = policy["spec"]["matchConstraints"]["resourceRules"].items();
             if rules.any(|rule| names(rule, at, review.operation))
-                && let Some(why) = objection(policy, at, review)
+                && let Some(why) = violation(policy, at, review)
             {
                 let (policy, binding) = (
                     text(policy, "/metadata/name"),
@@ -96,7 +96,7 @@ impl State {
 }
 
 /// Returns the policy's denial message, or `None` if it admits the request.
-fn objection(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String> {
+fn violation(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String> {
     let mut context = Context::default().with_all();
     let request = json!({
         "operation": review.operation, "name": at.name, "namespace": at.namespace, "subResource": at.subresource,
@@ -125,12 +125,12 @@ fn objection(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String>
         match evaluated(&context, expression) {
             Some(Cel::Bool(true)) => {}
             Some(_) => {
-                let told = match evaluated(&context, text(validation, "/messageExpression")) {
-                    Some(Cel::String(told)) => told.to_string(),
+                let message = match evaluated(&context, text(validation, "/messageExpression")) {
+                    Some(Cel::String(message)) => message.to_string(),
                     _ => text(validation, "/message").to_owned(),
                 };
-                let told = Some(told).filter(|told| !told.is_empty());
-                return Some(told.unwrap_or_else(|| format!("failed expression: {expression}")));
+                let message = Some(message).filter(|message| !message.is_empty());
+                return Some(message.unwrap_or_else(|| format!("failed expression: {expression}")));
             }
             None => return unknown(),
         }

@@ -19,7 +19,7 @@ use crate::store::{Place, Stored, key_of, namespaced_name, owners};
 const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
 
 /// The delay before retrying to empty a terminating namespace in which a deletion failed.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The delay between deleting two objects of a terminating CRD, so that clients see each deletion while the kind
 /// exists.
 const NEXT_OBJECT: Duration = Duration::from_millis(10);
@@ -55,12 +55,12 @@ impl State {
                 break;
             };
             match task {
-                Task::Namespace(name) => self.see_to_namespace(&name),
-                Task::Definition(name) => self.see_to_definition(&name),
+                Task::Namespace(name) => self.reconcile_namespace(&name),
+                Task::Definition(name) => self.reconcile_definition(&name),
                 Task::Collect(place) => self.collect(&place),
                 Task::Finish(place) => self.finish(&place),
-                Task::Workload(place) => self.see_to_workload(&place),
-                Task::Token(place) => self.see_to_token(&place),
+                Task::Workload(place) => self.reconcile_workload(&place),
+                Task::Token(place) => self.reconcile_token(&place),
             }
         }
         None
@@ -70,48 +70,48 @@ impl State {
         self.due.insert((clock::monotonic() + after, task));
     }
 
-    fn soon(&mut self, task: Task) {
+    fn enqueue(&mut self, task: Task) {
         self.schedule(task, Duration::ZERO);
     }
 
     /// Queues the controller tasks that follow from creating or updating an object.
-    pub(crate) fn noticed(&mut self, kind: &Kind, old: Option<&Value>, new: &Value) {
+    pub(crate) fn on_written(&mut self, kind: &Kind, old: Option<&Value>, new: &Value) {
         let place = Place::new(kind.table(), key_of(new));
-        let going = new.is_terminating();
-        if kind.is("", "namespaces") && (old.is_none() || going) {
-            self.soon(Task::Namespace(place.key.clone()));
+        let is_terminating = new.is_terminating();
+        if kind.is("", "namespaces") && (old.is_none() || is_terminating) {
+            self.enqueue(Task::Namespace(place.key.clone()));
         }
         if kind.is("apiextensions.k8s.io", "customresourcedefinitions")
-            && (going || old.is_none_or(|old| old["spec"] != new["spec"]))
+            && (is_terminating || old.is_none_or(|old| old["spec"] != new["spec"]))
         {
-            self.soon(Task::Definition(place.key.clone()));
+            self.enqueue(Task::Definition(place.key.clone()));
         }
         if new.field("/metadata/ownerReferences").is_some() {
-            self.soon(Task::Collect(place.clone()));
+            self.enqueue(Task::Collect(place.clone()));
         }
-        if going && has_finalizer(new, FOREGROUND) | has_finalizer(new, ORPHAN) {
-            self.soon(Task::Finish(place.clone()));
+        if is_terminating && has_finalizer(new, FOREGROUND) | has_finalizer(new, ORPHAN) {
+            self.enqueue(Task::Finish(place.clone()));
         }
         if kind.is("", "secrets") && new["type"] == "kubernetes.io/service-account-token" {
-            self.soon(Task::Token(place.clone()));
+            self.enqueue(Task::Token(place.clone()));
         }
         if crate::workloads::is_workload(kind) && old.is_none_or(|old| old["spec"] != new["spec"]) {
-            self.soon(Task::Workload(place));
+            self.enqueue(Task::Workload(place));
         }
     }
 
     /// Queues the controller tasks that follow from removing an object, and drops its kind or tokens if it had any.
-    pub(crate) fn has_gone(&mut self, kind: &Kind, old: &Value) {
+    pub(crate) fn on_deleted(&mut self, kind: &Kind, old: &Value) {
         for place in self.store.owned_by(text(old, "/metadata/uid")) {
-            self.soon(Task::Collect(place));
+            self.enqueue(Task::Collect(place));
         }
         for uid in owners(old) {
             if let Some(place) = self.store.place_of(uid).cloned() {
-                self.soon(Task::Finish(place));
+                self.enqueue(Task::Finish(place));
             }
         }
         if kind.namespaced {
-            self.soon(Task::Namespace(text(old, "/metadata/namespace").to_owned()));
+            self.enqueue(Task::Namespace(text(old, "/metadata/namespace").to_owned()));
         }
         if kind.is_custom() {
             self.schedule(Task::Definition(kind.resource()), NEXT_OBJECT);
@@ -174,13 +174,13 @@ impl State {
         });
     }
 
-    fn see_to_namespace(&mut self, name: &str) {
+    fn reconcile_namespace(&mut self, name: &str) {
         let place = Place::new("namespaces", name);
         let Some(namespace) = self.store.at(&place.resource, name).cloned() else {
             return;
         };
         if !namespace.is_terminating() {
-            self.furnish(name);
+            self.create_default_objects(name);
             return;
         }
         let prefix = format!("{name}/");
@@ -200,7 +200,7 @@ impl State {
         let left = inside(self);
         let is_refused = |(_, object): &(Place, Stored)| !object.is_terminating();
         if left.iter().any(is_refused) {
-            self.schedule(Task::Namespace(name.to_owned()), AGAIN);
+            self.schedule(Task::Namespace(name.to_owned()), RETRY_DELAY);
         }
         if left.is_empty() {
             self.change(&place, "finalize", |namespace| {
@@ -215,7 +215,7 @@ impl State {
     }
 
     /// Creates the default ServiceAccount and the root CA ConfigMap in a namespace.
-    fn furnish(&mut self, namespace: &str) {
+    fn create_default_objects(&mut self, namespace: &str) {
         self.ensure("serviceaccounts", namespace, "default", json!({}));
         let authority = json!({ "data": { "ca.crt": "" } });
         self.ensure("configmaps", namespace, "kube-root-ca.crt", authority);
@@ -252,7 +252,7 @@ impl State {
     }
 
     /// Queues controller tasks for all objects after a restore. Skips CRDs that are already established.
-    pub(crate) fn relearn(&mut self) {
+    pub(crate) fn requeue_all(&mut self) {
         let is_served = |place: &Place, object: &Value| {
             place.resource == DEFINITIONS
                 && object["status"]["conditions"].is_array()
@@ -266,12 +266,12 @@ impl State {
             .collect();
         for (place, object) in all {
             if let Some(kind) = self.kinds.of(&place.resource).cloned() {
-                self.noticed(&kind, None, &object);
+                self.on_written(&kind, None, &object);
             }
         }
     }
 
-    fn see_to_definition(&mut self, name: &str) {
+    fn reconcile_definition(&mut self, name: &str) {
         let place = Place::new(DEFINITIONS, name);
         let Some(definition) = self.store.at(&place.resource, name).cloned() else {
             return;
@@ -285,7 +285,7 @@ impl State {
             for object in &objects {
                 self.delete_at(object);
                 if self.store.at(name, &object.key).is_none() {
-                    // `has_gone` has scheduled the next deletion.
+                    // `on_deleted` has scheduled the next deletion.
                     return;
                 }
             }

@@ -27,7 +27,7 @@ fn custom(version: &Value) -> Arc<Custom> {
             .unwrap_or_default();
         let selectable = version["selectableFields"].items();
         Arc::new(Custom {
-            rules: compile_schema(&with_known_words(&schema)),
+            rules: compile_schema(&with_supported_cel(&schema)),
             ignores_status: !has_rules(&schema["properties"]["status"])
                 && !schema["x-kubernetes-validations"]
                     .to_string()
@@ -55,7 +55,7 @@ fn has_rules(schema: &Value) -> bool {
 
 /// Rewrites `type(x) == string` and `type(x) == int` in CEL rules, because the evaluator has no type values. It uses `x
 /// == string(x)` to test for a string.
-fn with_known_words(schema: &Value) -> Value {
+fn with_supported_cel(schema: &Value) -> Value {
     static TYPE: LazyLock<Option<Regex>> =
         LazyLock::new(|| Regex::new(r"type\(([^()]*)\) (==|!=) (int|string)").ok());
     match schema {
@@ -73,20 +73,20 @@ fn with_known_words(schema: &Value) -> Value {
                         });
                         Value::from(known)
                     }
-                    (value, _) => with_known_words(value),
+                    (value, _) => with_supported_cel(value),
                 };
                 (key.clone(), value)
             });
             Value::Object(fields.collect_map())
         }
-        Value::Array(items) => items.iter().map(with_known_words).collect(),
+        Value::Array(items) => items.iter().map(with_supported_cel).collect(),
         other => other.clone(),
     }
 }
 
 impl Custom {
     /// Returns the top-level fields that the CEL rules don't read. An update of only these fields can skip the rules.
-    pub(crate) fn beside_rules(&self) -> &'static [&'static str] {
+    pub(crate) fn ignored_by_rules(&self) -> &'static [&'static str] {
         &["metadata", "status"][..if self.ignores_status { 2 } else { 1 }]
     }
 
@@ -288,7 +288,7 @@ mod tests {
     #[test]
     fn cel_type_checks_are_rewritten_as_string_comparisons() {
         let rule =
-            |rule: &str| with_known_words(&serde_json::json!({ "rule": rule }))["rule"].clone();
+            |rule: &str| with_supported_cel(&serde_json::json!({ "rule": rule }))["rule"].clone();
         assert_eq!(
             rule("type(self.a) != int || x"),
             "self.a == string(self.a) || x"

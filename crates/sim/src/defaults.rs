@@ -270,14 +270,14 @@ fn request(container: &mut Value) {
 
 /// Sets the values that the server generates on creation, such as a Service's cluster IP. They have no field manager.
 /// `number` makes addresses and ports differ between objects.
-pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
+pub(crate) fn allocate(kind: &str, object: &mut Value, number: u64) {
     match kind {
         "Namespace" => {
             object["spec"] = json!({ "finalizers": ["kubernetes"] });
             object["status"] = json!({ "phase": "Active" });
         }
         "PersistentVolumeClaim" => object["status"] = json!({ "phase": "Pending" }),
-        "Service" => allot_address(&mut object["spec"], number),
+        "Service" => allocate_address(&mut object["spec"], number),
         "CustomResourceDefinition" => {
             let versions = object["spec"]["versions"].items();
             let mut stored = versions.filter(|version| version["storage"] == true);
@@ -308,7 +308,7 @@ pub(crate) fn allot(kind: &str, object: &mut Value, number: u64) {
     }
 }
 
-fn allot_address(spec: &mut Value, number: u64) {
+fn allocate_address(spec: &mut Value, number: u64) {
     let type_ = text(spec, "/type").to_owned();
     if type_ == "ExternalName" {
         return;

@@ -20,10 +20,10 @@ pub(crate) const FOREGROUND: &str = "foregroundDeletion";
 pub(crate) const ORPHAN: &str = "orphan";
 
 /// Namespaces that can't be deleted.
-const LASTING: [&str; 3] = ["default", "kube-system", "kube-public"];
+const PROTECTED_NAMESPACES: [&str; 3] = ["default", "kube-system", "kube-public"];
 
 /// Resources for which a delete returns the object instead of a Status.
-const TOLD: [&str; 15] = [
+const RETURNS_OBJECT: [&str; 15] = [
     "pods",
     "persistentvolumes",
     "persistentvolumeclaims",
@@ -83,7 +83,7 @@ impl Deletion {
 impl State {
     /// Deletes an object, or marks it as terminating if it has finalizers. Returns the response body.
     pub(crate) fn delete(&mut self, at: &At<'_>, how: &Deletion) -> Result<Stored, Refusal> {
-        if at.kind.is("", "namespaces") && LASTING.contains(&at.name) {
+        if at.kind.is("", "namespaces") && PROTECTED_NAMESPACES.contains(&at.name) {
             let why = "this namespace may not be deleted";
             return Err(Refusal::forbidden(at.kind, at.name, why, &[]));
         }
@@ -118,20 +118,20 @@ impl State {
             options,
         };
         self.review(at, &review)?;
-        let going = going(at, &old, how);
-        let waits = going["metadata"]["finalizers"].items().len() > 0;
+        let terminating = marked_for_deletion(at, &old, how);
+        let waits = terminating["metadata"]["finalizers"].items().len() > 0;
         if waits || at.kind.is("", "namespaces") {
-            let same = Value::clone(&old) == going;
+            let same = Value::clone(&old) == terminating;
             let object = match same || how.dry_run {
-                true => Arc::new(going),
-                false => self.commit(at.kind, going),
+                true => Arc::new(terminating),
+                false => self.commit(at.kind, terminating),
             };
             return Ok(Self::shown(at, &object));
         }
         if !how.dry_run {
             self.discard(at.kind, &at.key());
         }
-        if at.version.custom.is_none() && TOLD.contains(&&*at.kind.plural) {
+        if at.version.custom.is_none() && RETURNS_OBJECT.contains(&&*at.kind.plural) {
             return Ok(Self::shown(at, &old));
         }
         let mut details =
@@ -168,7 +168,7 @@ impl State {
 }
 
 /// Returns the object marked for deletion, with its deletion timestamp and the propagation policy's finalizer.
-fn going(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
+fn marked_for_deletion(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     let mut object = old.clone();
     let mut finalizers: Vec<_> = old["metadata"]["finalizers"].items().cloned().collect();
     let added = match &*how.policy {

@@ -55,14 +55,14 @@ fn verbs(letters: &str) -> Vec<&'static str> {
 }
 
 /// Returns the aggregated discovery document, if the request asks for it.
-pub(crate) fn all_at_once(kinds: &Kinds, path: &str, form: Form) -> Option<String> {
+pub(crate) fn aggregated_answer(kinds: &Kinds, path: &str, form: Form) -> Option<String> {
     let core = match path.trim_matches('/') {
         "api" => true,
         "apis" => false,
         _ => return None,
     };
     let make = || aggregated(kinds, core).to_string();
-    (form == Form::Discovery).then(|| kinds.told(core, make))
+    (form == Form::Discovery).then(|| kinds.discovery(core, make))
 }
 
 /// Serves a discovery, version or OpenAPI path. Returns NotFound for any other path.

@@ -177,7 +177,7 @@ async fn answer(server: Server, request: axum::extract::Request) -> Response {
     if !delay.is_zero() {
         clock::sleep(delay).await;
     }
-    server.shared.thawed().await;
+    server.shared.wait_until_unfrozen().await;
     server
         .answer(http::Request::from_parts(parts, body))
         .map(Body::new)

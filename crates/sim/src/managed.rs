@@ -11,7 +11,7 @@ use crate::typed::{compare, fields_of, merge, refused, remove, with_named};
 use crate::types::Type;
 
 /// The maximum number of Update entries in managedFields. Older ones are merged.
-const MOST_UPDATERS: usize = 10;
+const MAX_UPDATERS: usize = 10;
 /// The manager that gets the existing fields when an object without managedFields is first applied.
 const BEFORE_FIRST_APPLY: &str = "before-first-apply";
 /// The manager of the merged oldest Update entries.
@@ -234,7 +234,7 @@ pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>,
     put(new, capped(managers));
 }
 
-/// Merges the oldest Update entries until at most [`MOST_UPDATERS`] remain.
+/// Merges the oldest Update entries until at most [`MAX_UPDATERS`] remain.
 fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
     managers.stable_sort_by(|a, b| {
         (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name))
@@ -245,7 +245,7 @@ fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
     let Some(first) = first else {
         return managers;
     };
-    while managers.len() - first > MOST_UPDATERS {
+    while managers.len() - first > MAX_UPDATERS {
         let older = managers.remove(first);
         if let Some(next) = managers.get_mut(first) {
             next.fields.unite(&older.fields);

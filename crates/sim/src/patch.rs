@@ -134,7 +134,7 @@ fn patched(at: &At<'_>, type_: PatchType, before: &Value, patch: &Value) -> Resu
         PatchType::Json => {
             let patch: json_patch::Patch = serde_json::from_value(patch.clone())
                 .map_err(|error| Refusal::bad_request(format!("error decoding patch: {error}")))?;
-            json_patch::patch(&mut object, &patch).map_err(|_| Refusal::unfit_patch())?;
+            json_patch::patch(&mut object, &patch).map_err(|_| Refusal::inapplicable_patch())?;
         }
         PatchType::Strategic if at.version.custom.is_none() => {
             strategic::merge(&at.version.type_, &mut object, patch);

@@ -18,7 +18,12 @@ pub(crate) enum Obstacle {
 impl State {
     /// Deletes the workload's simulated Pod, and creates a failing one if there is an obstacle. `revision` identifies
     /// the workload's Pod template.
-    pub(crate) fn see_to_pod(&mut self, workload: &Value, revision: &str, why: Option<Obstacle>) {
+    pub(crate) fn reconcile_pod(
+        &mut self,
+        workload: &Value,
+        revision: &str,
+        why: Option<Obstacle>,
+    ) {
         let kind = text(workload, "/kind");
         if kind == "ReplicaSet" {
             return;

@@ -207,24 +207,29 @@ impl Refusal {
 
     pub(crate) fn invalid(kind: &Kind, name: &str, causes: &[Cause]) -> Self {
         let of = kind.full_name();
-        let mut told: Vec<String> = Vec::new();
+        let mut messages: Vec<String> = Vec::new();
         for cause in causes {
             let text = match &*cause.field {
                 "" => cause.message.clone(),
                 field => format!("{field}: {}", cause.message),
             };
-            if !told.contains(&text) {
-                told.push(text);
+            if !messages.contains(&text) {
+                messages.push(text);
             }
         }
-        let told = match told.as_slice() {
+        let messages = match messages.as_slice() {
             [one] => one.clone(),
             all => format!("[{}]", all.join(", ")),
         };
         let mut details = Self::about(kind, name);
         details["kind"] = json!(kind.kind);
         details["causes"] = causes.iter().map(Cause::to_json).collect();
-        Self::new(422, "Invalid", format!("{of} {name:?} is invalid: {told}")).with_details(details)
+        Self::new(
+            422,
+            "Invalid",
+            format!("{of} {name:?} is invalid: {messages}"),
+        )
+        .with_details(details)
     }
 
     pub(crate) fn bad_request(message: impl Into<String>) -> Self {
@@ -269,7 +274,7 @@ impl Refusal {
     }
 
     /// A JSON patch can't be applied to the object.
-    pub(crate) fn unfit_patch() -> Self {
+    pub(crate) fn inapplicable_patch() -> Self {
         let message = "the server rejected our request due to an error in our request";
         Self::new(422, "Invalid", message).with_details(json!({}))
     }

@@ -11,15 +11,15 @@ use crate::kinds::Kind;
 pub(crate) struct Kinds {
     custom: Vec<Arc<Kind>>,
     /// The cached aggregated discovery documents for `/apis` and `/api`.
-    told: [Arc<OnceLock<String>>; 2],
+    discovery: [Arc<OnceLock<String>>; 2],
 }
 
 impl Kinds {
     /// Returns a cached aggregated discovery document, and builds it on first use.
-    pub(crate) fn told(&self, core: bool, make: impl FnOnce() -> String) -> String {
-        let [others, own] = &self.told;
-        let told = if core { own } else { others };
-        told.get_or_init(make).clone()
+    pub(crate) fn discovery(&self, core: bool, make: impl FnOnce() -> String) -> String {
+        let [others, own] = &self.discovery;
+        let discovery = if core { own } else { others };
+        discovery.get_or_init(make).clone()
     }
 
     /// Returns the built-in kinds, then the custom kinds sorted by group and plural.
@@ -48,6 +48,6 @@ impl Kinds {
 
     pub(crate) fn undefine(&mut self, group: &str, plural: &str) {
         self.custom.retain(|kind| !kind.is(group, plural));
-        self.told = Default::default();
+        self.discovery = Default::default();
     }
 }

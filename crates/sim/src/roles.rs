@@ -12,7 +12,7 @@ const ACCOUNTS: &str = "system:serviceaccounts";
 /// The user in the kubeconfig that a server generates.
 pub(crate) const ADMIN: &str = "admin";
 /// Resources that every user may create, to ask about their own identity and permissions.
-const ABOUT_ONESELF: [&str; 3] = [
+const SELF_REVIEWS: [&str; 3] = [
     "selfsubjectaccessreviews",
     "selfsubjectreviews",
     "selfsubjectrulesreviews",
@@ -68,7 +68,7 @@ impl State {
     pub(crate) fn may(&self, user: &str, action: &Action) -> bool {
         let groups = groups(user);
         if groups.iter().any(|group| group == MASTERS)
-            || action.verb == "create" && ABOUT_ONESELF.contains(&&*action.resource)
+            || action.verb == "create" && SELF_REVIEWS.contains(&&*action.resource)
         {
             return true;
         }

@@ -211,7 +211,7 @@ impl Server {
         state.tokens.extend(backup.tokens.clone());
         state.store.compact();
         state.epoch += 1;
-        state.relearn();
+        state.requeue_all();
         state.signals.notify_all();
         drop(state);
         self.shared.wake.notify_one();
@@ -250,7 +250,7 @@ impl Server {
     pub fn set_workloads(&self, workloads: Workloads) {
         let mut state = self.shared.state();
         state.workloads = workloads;
-        state.see_to_workloads();
+        state.requeue_workloads();
         drop(state);
         self.shared.wake.notify_one();
     }
@@ -342,7 +342,7 @@ impl Server {
             return Ok(Ok(Reply::ok("ok".to_owned())));
         }
         let Some(path) = Path::parse(path) else {
-            if let Some(text) = discovery::all_at_once(&state.kinds, path, form) {
+            if let Some(text) = discovery::aggregated_answer(&state.kinds, path, form) {
                 return Ok(Ok(Reply {
                     type_: "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList",
                     ..Reply::ok(text)
@@ -389,7 +389,7 @@ impl Server {
             validation: query.validation(),
             force: query.is("force"),
         };
-        carry_out(&mut state, &at, verb, &query, form, &how, parts, body).map(Ok)
+        execute(&mut state, &at, verb, &query, form, &how, parts, body).map(Ok)
     }
 }
 
@@ -411,7 +411,7 @@ fn check_verb(version: &Version, path: &Path, verb: char) -> Result<(), Refusal>
 }
 
 #[allow(clippy::too_many_arguments, reason = "all of a request")]
-fn carry_out(
+fn execute(
     state: &mut State,
     at: &At<'_>,
     verb: char,
@@ -421,7 +421,7 @@ fn carry_out(
     parts: &Parts,
     body: &Bytes,
 ) -> Result<Reply, Refusal> {
-    let told = |code: u16, written: &Written| Reply {
+    let reply = |code: u16, written: &Written| Reply {
         code,
         warnings: written.warnings.clone(),
         ..Reply::ok(read::shown(at, &written.object, form, true))
@@ -439,13 +439,13 @@ fn carry_out(
                 code: 201,
                 ..Reply::ok(answer.to_string())
             }),
-            None => Ok(told(201, &state.create(at, decoded(body)?, how)?)),
+            None => Ok(reply(201, &state.create(at, decoded(body)?, how)?)),
         },
         'u' if at.subresource == "scale" => {
             let (written, _) = state.patch(at, PatchType::Merge, &decoded(body)?, how)?;
             Ok(scaled(at, &written))
         }
-        'u' => Ok(told(200, &state.replace(at, decoded(body)?, how)?)),
+        'u' => Ok(reply(200, &state.replace(at, decoded(body)?, how)?)),
         'p' => {
             let types = "application/json-patch+json, application/merge-patch+json, \
                 application/strategic-merge-patch+json, application/apply-patch+yaml";
@@ -455,7 +455,7 @@ fn carry_out(
             if at.subresource == "scale" {
                 return Ok(scaled(at, &written));
             }
-            Ok(told(if is_new { 201 } else { 200 }, &written))
+            Ok(reply(if is_new { 201 } else { 200 }, &written))
         }
         'd' => {
             let deletion = Deletion::of(query, &decoded(body)?, how.user);

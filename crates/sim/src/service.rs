@@ -33,7 +33,7 @@ impl Server {
     ) -> Result<Response<Box<DynBody>>, BoxError> {
         let (parts, body) = request.into_parts();
         let body = body.collect_bytes().await?;
-        self.shared.thawed().await;
+        self.shared.wait_until_unfrozen().await;
         if !self.shared.state().is_up {
             return Err(io::Error::from(io::ErrorKind::ConnectionRefused).into());
         }

@@ -25,7 +25,7 @@ impl Shared {
         self.state.lock()
     }
 
-    pub(crate) async fn thawed(&self) {
+    pub(crate) async fn wait_until_unfrozen(&self) {
         self.frozen.wait_for(false).await;
     }
 }

@@ -337,16 +337,16 @@ impl State {
         if let Some(managed) = managed {
             object["metadata"]["managedFields"] = managed;
         }
-        let told = unknown.iter().map(|path| format!("unknown field {path:?}"));
+        let messages = unknown.iter().map(|path| format!("unknown field {path:?}"));
         match validation {
             Validation::Strict if !unknown.is_empty() => {
                 let all = format!(
                     "strict decoding error: {}",
-                    told.collect::<Vec<_>>().join(", ")
+                    messages.collect::<Vec<_>>().join(", ")
                 );
                 return Err(Refusal::bad_request(cant_be_handled(at, &all)));
             }
-            Validation::Warn => warnings.extend(told),
+            Validation::Warn => warnings.extend(messages),
             _ => {}
         }
         Ok(object)
@@ -397,7 +397,7 @@ impl State {
             .cloned();
         let stored = self.store.put(&resource, object);
         self.signals.notify(&resource);
-        self.noticed(kind, old.as_deref(), &stored);
+        self.on_written(kind, old.as_deref(), &stored);
         stored
     }
 
@@ -406,7 +406,7 @@ impl State {
         let resource = kind.table();
         let old = self.store.remove(&resource, key)?;
         self.signals.notify(&resource);
-        self.has_gone(kind, &old);
+        self.on_deleted(kind, &old);
         Some(old)
     }
 }

@@ -14,7 +14,7 @@ use crate::kinds::{Kind, Lookup, text};
 pub(crate) type Stored = Arc<Value>;
 
 /// The maximum number of changes kept per resource.
-const MOST_EVENTS: usize = 4096;
+const MAX_EVENTS: usize = 4096;
 
 /// The location of an object in the store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -205,7 +205,7 @@ impl Store {
         let revision = self.revision;
         if let Some(table) = self.tables.get_mut(resource) {
             table.log.push_back(Arc::new(Event { revision, old, new }));
-            if table.log.len() > MOST_EVENTS
+            if table.log.len() > MAX_EVENTS
                 && let Some(event) = table.log.pop_front()
             {
                 table.compacted = event.revision;

@@ -40,7 +40,7 @@ struct Watch {
     bookmark: Option<Instant>,
     /// The initial events or the error to send before any changes.
     first: Option<String>,
-    over: bool,
+    has_ended: bool,
 }
 
 /// Starts a watch, and returns its stream of lines. `state` is the locked state of `server`.
@@ -68,7 +68,7 @@ pub(crate) fn watch(
         ends: now + Duration::from_secs(query.number("timeoutSeconds").unwrap_or(LONGEST)),
         bookmark: query.is("allowWatchBookmarks").then_some(now + BOOKMARK),
         first: None,
-        over: false,
+        has_ended: false,
     };
     if from == 0 {
         watch.revision = state.store.revision();
@@ -79,7 +79,7 @@ pub(crate) fn watch(
         let lines = objects.map(|(_, object)| watch.line("ADDED", object));
         let mut lines: String = lines.collect();
         if query.is("sendInitialEvents") {
-            lines += &watch.marked(true);
+            lines += &watch.bookmark_line(true);
         }
         watch.first = Some(lines);
     } else if from < state.store.compacted(&resource) {
@@ -89,7 +89,7 @@ pub(crate) fn watch(
         );
         let status = Refusal::expired(message).status();
         watch.first = Some(line("ERROR", &status.to_string()));
-        watch.over = true;
+        watch.has_ended = true;
     }
     Ok(futures::stream::unfold(watch, |mut watch| async move {
         let text = watch.next().await?;
@@ -120,7 +120,7 @@ impl Watch {
         )
     }
 
-    fn marked(&self, is_initial: bool) -> String {
+    fn bookmark_line(&self, is_initial: bool) -> String {
         let mut metadata = json!({ "resourceVersion": self.revision.to_string() });
         if is_initial {
             metadata["annotations"] = json!({ "k8s.io/initial-events-end": "true" });
@@ -135,11 +135,11 @@ impl Watch {
             if let Some(first) = self.first.take().filter(|first| !first.is_empty()) {
                 return Some(first);
             }
-            if self.over {
+            if self.has_ended {
                 return None;
             }
-            self.server.thawed().await;
-            if let Some(lines) = self.news()? {
+            self.server.wait_until_unfrozen().await;
+            if let Some(lines) = self.new_lines()? {
                 return Some(lines);
             }
             let until = self
@@ -150,16 +150,16 @@ impl Watch {
                 continue;
             }
             let now = clock::monotonic();
-            self.over = now >= self.ends;
+            self.has_ended = now >= self.ends;
             if let Some(bookmark) = &mut self.bookmark {
                 *bookmark = now + BOOKMARK;
-                return Some(self.marked(false));
+                return Some(self.bookmark_line(false));
             }
         }
     }
 
     /// Returns the lines for new changes, or `Some(None)` if there are none. Returns `None` if the watch must end.
-    fn news(&mut self) -> Option<Option<String>> {
+    fn new_lines(&mut self) -> Option<Option<String>> {
         self.signal.mark_seen();
         let server = Arc::clone(&self.server);
         let state = server.state();
@@ -169,12 +169,15 @@ impl Watch {
         let events = state.store.since(&self.kind.table(), self.revision)?;
         self.revision = self.revision.max(state.store.revision());
         drop(state);
-        let lines: String = events.iter().filter_map(|event| self.told(event)).collect();
+        let lines: String = events
+            .iter()
+            .filter_map(|event| self.line_for(event))
+            .collect();
         Some((!lines.is_empty()).then_some(lines))
     }
 
     /// Formats a change for this watch. An object that starts or stops matching the selector is ADDED or DELETED.
-    fn told(&self, event: &Event) -> Option<String> {
+    fn line_for(&self, event: &Event) -> Option<String> {
         let fits = |object: &Stored| {
             let namespace = crate::kinds::text(object, "/metadata/namespace");
             (self.namespace.is_empty() || namespace == self.namespace)

@@ -18,7 +18,7 @@ pub(crate) fn is_workload(kind: &Kind) -> bool {
 
 impl State {
     /// Schedules a status update for every workload, after the workload settings have changed.
-    pub(crate) fn see_to_workloads(&mut self) {
+    pub(crate) fn requeue_workloads(&mut self) {
         let places = self.store.everything().map(|(place, _)| place);
         let is_one = |place: &Place| {
             self.kinds
@@ -89,7 +89,7 @@ impl State {
     }
 
     /// Updates a workload's status, and schedules another update for when its Pods become ready.
-    pub(crate) fn see_to_workload(&mut self, place: &Place) {
+    pub(crate) fn reconcile_workload(&mut self, place: &Place) {
         let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
             return;
         };
@@ -111,7 +111,7 @@ impl State {
         let runs = obstacle.is_none();
         if self.workloads.ready_after.is_some() {
             let wants_pods = object["spec"]["replicas"] != 0 && object["spec"]["suspend"] != true;
-            self.see_to_pod(&object, &revision(&object), obstacle.filter(|_| wants_pods));
+            self.reconcile_pod(&object, &revision(&object), obstacle.filter(|_| wants_pods));
         }
         let ready_after = self.workloads.ready_after.filter(|_| runs);
         let is_ready = ready_after.is_some_and(|after| after.is_zero() || !is_new);

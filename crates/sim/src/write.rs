@@ -84,7 +84,7 @@ impl State {
             object["metadata"]["generation"] = json!(1);
         }
         if at.version.custom.is_none() {
-            defaults::allot(&at.kind.kind, &mut object, self.store.revision() + 1);
+            defaults::allocate(&at.kind.kind, &mut object, self.store.revision() + 1);
         }
         let mut causes: Vec<Cause> = checks::name(at.kind, &name).into_iter().collect();
         causes.extend(Self::causes(at, &object, None));
@@ -121,8 +121,8 @@ impl State {
             let why = format!(
                 "unable to create new content in namespace {namespace} because it is being terminated"
             );
-            let going = format!("namespace {namespace} is being terminated");
-            let cause = Cause::new("NamespaceTerminating", "metadata.namespace", going);
+            let message = format!("namespace {namespace} is being terminated");
+            let cause = Cause::new("NamespaceTerminating", "metadata.namespace", message);
             return Err(Refusal::forbidden(kind, name, &why, &[cause]));
         }
         Ok(())
@@ -140,7 +140,7 @@ impl State {
             let why = "some validation rules were not checked because the object was invalid; correct the existing \
                 errors to complete validation";
             causes.push(Cause::invalid("<nil>", &Value::Null, why));
-        } else if old.is_none_or(|old| !is_same_but(old, object, custom.beside_rules())) {
+        } else if old.is_none_or(|old| !is_same_but(old, object, custom.ignored_by_rules())) {
             causes.extend(custom.broken_rules(object, old));
         }
         causes
@@ -332,16 +332,16 @@ fn combine(at: &At<'_>, old: &Value, object: &mut Value) {
 /// Whether the update leaves unchanged all fields that would increase the generation.
 fn is_same_spec(at: &At<'_>, old: &Value, new: &Value) -> bool {
     let has_status = at.version.custom.is_none() || at.version.has_status();
-    let beside = ["metadata", "apiVersion", "status"];
-    is_same_but(old, new, &beside[..if has_status { 3 } else { 2 }])
+    let ignored = ["metadata", "apiVersion", "status"];
+    is_same_but(old, new, &ignored[..if has_status { 3 } else { 2 }])
 }
 
-/// Whether two objects are equal, ignoring the top-level fields in `beside`.
-fn is_same_but(old: &Value, new: &Value, beside: &[&str]) -> bool {
+/// Whether two objects are equal, ignoring the top-level fields in `ignored`.
+fn is_same_but(old: &Value, new: &Value, ignored: &[&str]) -> bool {
     let (Some(old), Some(new)) = (old.as_object(), new.as_object()) else {
         return old == new;
     };
-    let counts = |(name, _): &(&String, &Value)| !beside.contains(&name.as_str());
+    let counts = |(name, _): &(&String, &Value)| !ignored.contains(&name.as_str());
     let (old, new) = (old.iter().filter(counts), new.iter().filter(counts));
     old.eq(new)
 }

@@ -282,13 +282,13 @@ impl<'a> Index<'a> {
     fn close(&mut self) -> Result<(), IndexError> {
         match self.open.pop() {
             Some(Frame::Root(_)) => self.ended = true,
-            Some(Frame::Entry(_)) => self.hand_over()?,
+            Some(Frame::Entry(_)) => self.finish_entry()?,
             _ => {}
         }
         Ok(())
     }
 
-    fn hand_over(&mut self) -> Result<(), IndexError> {
+    fn finish_entry(&mut self) -> Result<(), IndexError> {
         let mut draft = std::mem::take(&mut self.draft);
         let named = draft.name.as_deref().is_none_or(is_chart_name);
         if draft.removed {
@@ -365,7 +365,7 @@ impl Field {
     }
 
     /// Whether ignoring this field would change the version or make it unusable.
-    fn is_vital(self) -> bool {
+    fn is_essential(self) -> bool {
         matches!(
             self,
             Self::Version | Self::Digest | Self::Urls | Self::Removed
@@ -388,7 +388,7 @@ impl Draft {
             (Field::Merge, Piece::Unknown) => self.merges_unknown = true,
             (Field::Other | Field::Merge, _) | (_, Piece::Null) => {}
             // An unresolved alias is an error in a vital field. Other fields are treated as absent.
-            (_, Piece::Unknown) if field.is_vital() => is_known(piece, field.what())?,
+            (_, Piece::Unknown) if field.is_essential() => is_known(piece, field.what())?,
             (_, Piece::Unknown) => {}
             (Field::Urls, Piece::List) => return Ok(Some(Frame::Urls)),
             (Field::Urls, _) => self.bad = true,

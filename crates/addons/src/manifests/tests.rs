@@ -61,7 +61,7 @@ data:
 
 #[test]
 fn hooks_are_skipped_and_non_test_hooks_reported() {
-    for (events, placed, told) in [
+    for (events, placed, expected) in [
         ("test", false, None),
         ("test-success,test-failure", false, None),
         ("pre-install", false, Some("Job/x (pre-install)")),
@@ -81,7 +81,7 @@ fn hooks_are_skipped_and_non_test_hooks_reported() {
         let skipped = content.skipped_hooks.iter().map(String::as_str);
         assert_eq!(
             skipped.collect::<Vec<_>>(),
-            Vec::from_iter(told),
+            Vec::from_iter(expected),
             "{events}"
         );
     }
@@ -121,12 +121,12 @@ fn object_namespace_follows_the_scope_of_its_kind() {
         let found = ObjectId::of(&content.objects[0]).namespace;
         assert_eq!(found, expected, "{kind} in {namespace:?}");
         let is_strange = version.starts_with("strange");
-        let told: &[&str] = if is_strange {
+        let expected: &[&str] = if is_strange {
             &["Thing.strange.io"]
         } else {
             &[]
         };
-        assert_eq!(content.assumed, told);
+        assert_eq!(content.assumed, expected);
     }
 }
 

@@ -188,7 +188,7 @@ impl Pass<'_> {
         }
         let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
             Ok(answer) => answer,
-            Err(failure) => return if_passing(failure).map(|_| same()),
+            Err(failure) => return unless_unauthorized(failure).map(|_| same()),
         };
         match (answer.status(), digest_of(&answer)) {
             (200, Some(digest)) if version.digest.as_deref() == Some(digest) => Ok(same()),
@@ -197,7 +197,7 @@ impl Pass<'_> {
             (404, _) => Ok(Seen::Gone),
             _ => {
                 // Keep the known data, because nothing shows that it has changed.
-                if_passing(self.refusal(repository, answer).await).map(|_| same())
+                unless_unauthorized(self.refusal(repository, answer).await).map(|_| same())
             }
         }
     }
@@ -335,7 +335,7 @@ fn bare(tag: Tag) -> Entry {
 
 /// Classifies the failure of one tag. An authentication error is returned as `Err` and fails the read. Any other
 /// failure is returned as `Ok` and affects only that tag.
-fn if_passing(failure: Failure) -> Result<Failure, Failure> {
+fn unless_unauthorized(failure: Failure) -> Result<Failure, Failure> {
     match failure.fault() {
         Some(Fault::AuthenticationFailed) => Err(failure),
         _ => Ok(failure),
@@ -343,7 +343,7 @@ fn if_passing(failure: Failure) -> Result<Failure, Failure> {
 }
 
 fn postponed(failure: Failure) -> Result<Seen, Failure> {
-    if_passing(failure).map(|failure| Seen::Pending(Some(failure)))
+    unless_unauthorized(failure).map(|failure| Seen::Pending(Some(failure)))
 }
 
 fn named(mut failure: Failure, chart: &str) -> Failure {

@@ -16,7 +16,7 @@ const SHOWN: usize = 200;
 const SHORTEST_SECRET: usize = 4;
 
 /// Error codes that are transient regardless of the HTTP status.
-const PASSING: [&str; 3] = ["TOOMANYREQUESTS", "UNAVAILABLE", "UNKNOWN"];
+const TRANSIENT_CODES: [&str; 3] = ["TOOMANYREQUESTS", "UNAVAILABLE", "UNKNOWN"];
 
 /// Secrets to redact from messages, in case a server echoes them.
 #[derive(Clone, Default)]
@@ -88,7 +88,7 @@ fn detailed(
     };
     let message = format!("{base}: {}", one_line(&secrets.hide(&message)));
     match base {
-        Failure::Terminal { fault, .. } if !PASSING.contains(&one.code.as_str()) => {
+        Failure::Terminal { fault, .. } if !TRANSIENT_CODES.contains(&one.code.as_str()) => {
             Failure::Terminal { fault, message }
         }
         _ => Failure::Transient {

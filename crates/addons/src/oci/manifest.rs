@@ -80,7 +80,7 @@ pub fn read(body: &[u8]) -> Option<Manifest> {
 }
 
 /// Maximum number of manifests checked in an image index.
-const OF_AN_INDEX: usize = 8;
+const MAX_INDEX_ENTRIES: usize = 8;
 
 /// Returns the manifest digests of an image index, or nothing if `body` is not one. Charts can be in an index, like
 /// images.
@@ -93,7 +93,7 @@ pub fn index(body: &[u8]) -> Vec<String> {
     let index: Option<Index> = serde_json::from_slice(body).ok();
     let manifests = index.into_iter().flat_map(|index| index.manifests);
     let digests = manifests.map(|manifest| manifest.digest);
-    digests.take(OF_AN_INDEX).collect()
+    digests.take(MAX_INDEX_ENTRIES).collect()
 }
 
 /// The fields of Chart.yaml that the catalogue uses.

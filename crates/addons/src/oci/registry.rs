@@ -332,12 +332,12 @@ impl Repository<'_> {
         if failure.fault().is_none() {
             return Err(failure);
         }
-        self.step_down(&mut access, failure.to_string())?;
+        self.fall_back_to_anonymous(&mut access, failure.to_string())?;
         self.authorize(&mut access).await
     }
 
     /// Switches to anonymous access, or fails if access is already anonymous.
-    fn step_down(&self, access: &mut Access, why: String) -> Result<(), Failure> {
+    fn fall_back_to_anonymous(&self, access: &mut Access, why: String) -> Result<(), Failure> {
         let message = match (access.identity, &access.refused) {
             (Identity::Given, _) => {
                 access.identity = Identity::Anonymous;
@@ -379,7 +379,7 @@ impl Repository<'_> {
                         }
                         Err(Denied::Failed(failure)) => return Err(failure),
                         Err(Denied::Refused(why)) => {
-                            self.step_down(access, why)?;
+                            self.fall_back_to_anonymous(access, why)?;
                             continue;
                         }
                     }

@@ -6,7 +6,7 @@ use super::child::Ended;
 use crate::render_error::{RenderError, RenderFault};
 
 /// The exit code of a Go program after a panic or a fatal runtime error.
-const GO_GAVE_UP: i32 = 2;
+const GO_FATAL_EXIT: i32 = 2;
 const NO_MEMORY: [&str; 4] = [
     "out of memory",
     "cannot allocate memory",
@@ -17,14 +17,14 @@ const NO_MEMORY: [&str; 4] = [
 /// Converts a failed run into an error. `dir` is removed from the message. `memory` is the limit in bytes.
 pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
     match ended.status.code() {
-        Some(GO_GAVE_UP) if NO_MEMORY.iter().any(|marker| ended.stderr.contains(marker)) => {
+        Some(GO_FATAL_EXIT) if NO_MEMORY.iter().any(|marker| ended.stderr.contains(marker)) => {
             let memory = memory / (1024 * 1024);
             RenderError::new(
                 RenderFault::MemoryLimit,
                 format!("rendering the chart takes more memory than the limit of {memory} MiB"),
             )
         }
-        Some(GO_GAVE_UP) | None => {
+        Some(GO_FATAL_EXIT) | None => {
             let first = ended.stderr.lines().next().unwrap_or_default();
             RenderError::new(
                 RenderFault::HelmFailed,

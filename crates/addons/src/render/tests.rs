@@ -77,7 +77,7 @@ fn helm_version_is_rechecked_after_failure_or_replacement() {
     let file = (1, 2, 3, 4, 5);
     let error = RenderError::new(RenderFault::HelmNotUsable, "no answer");
     let version = || Answer::Version("v3.16.0".to_owned());
-    let useless = || Answer::Useless(error.clone(), at);
+    let useless = || Answer::Unusable(error.clone(), at);
     let second = Duration::from_secs(1);
     for (what, answer, path, file, later, holds) in [
         ("a version", version(), "/helm", file, 1000 * second, true),

@@ -126,19 +126,19 @@ async fn release_namespace_is_excluded_from_the_rendered_objects() {
 async fn chart_sees_the_requested_kubernetes_and_api_versions() {
     let bed = Bed::new();
     let plain = render(&bed, Value::Null).await.unwrap();
-    let told = RenderRequest {
+    let custom = RenderRequest {
         kubernetes_version: Some("1.31".to_owned()),
         api_versions: vec!["elsewhere.io/v1".to_owned(), "x.io/v1".to_owned()],
         ..request(Value::Null)
     };
-    let told = bed.render(&told, &archive()).await.unwrap();
+    let custom = bed.render(&custom, &archive()).await.unwrap();
     let of = |rendered: &Rendered, key: &str| {
         find(rendered, "ConfigMap", "web-config")["data"][key].clone()
     };
-    assert_eq!(of(&told, "kubernetes"), "v1.31");
+    assert_eq!(of(&custom, "kubernetes"), "v1.31");
     assert_ne!(of(&plain, "kubernetes"), "v1.31");
     assert_eq!(
-        (of(&plain, "gadgets"), of(&told, "gadgets")),
+        (of(&plain, "gadgets"), of(&custom, "gadgets")),
         (json!("false"), json!("true"))
     );
 }
@@ -298,8 +298,8 @@ async fn concurrent_renders_share_one_hanging_version_check() {
         common::skip(Duration::from_secs(10)).await;
     };
     let (all, ()) = tokio::join!(futures::future::join_all(all), time_passes);
-    for told in all {
-        let error = told.unwrap_err();
+    for result in all {
+        let error = result.unwrap_err();
         assert_eq!(error.fault, RenderFault::TimeLimit, "{error}");
         let what = "did not answer `helm version` within 10 s";
         assert!(error.message.ends_with(what), "{error}");

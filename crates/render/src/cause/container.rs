@@ -171,7 +171,7 @@ impl Subject<'_> {
     /// Reports a failing readiness probe. Skips a container that has not passed its startup probe yet.
     fn not_ready(&self) -> Option<Finding> {
         let probe = self.spec.readiness_probe.as_ref()?;
-        let is_late = self.running_for()? >= probe.patience().max(SHORT_WAIT);
+        let is_late = self.running_for()? >= probe.failure_window().max(SHORT_WAIT);
         let fails = is_late && !self.status.ready && self.status.started != Some(false);
         fails.then(|| self.probe_failed("readiness", probe))
     }

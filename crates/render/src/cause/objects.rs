@@ -207,7 +207,7 @@ impl Probe {
     }
 
     /// Seconds from the container's start until an always failing probe reaches its threshold.
-    pub fn patience(&self) -> i64 {
+    pub fn failure_window(&self) -> i64 {
         let period = i64::from(self.period_seconds.unwrap_or(10));
         i64::from(self.initial_delay_seconds) + period * self.threshold()
     }

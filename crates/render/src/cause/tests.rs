@@ -79,7 +79,7 @@ impl Case {
         }
     }
 
-    fn told(&self) -> String {
+    fn summary(&self) -> String {
         let revisions = |field: fn(i64) -> Value| {
             let revision = |(hash, number)| with(owned(hash, "workload", hash), &field(number));
             [("new", 10), ("old", 9)].map(revision).to_vec()
@@ -131,11 +131,11 @@ fn diagnosis_uses_only_pods_of_the_newest_revision() {
         ("Job", "earlier job", &same, ""),
     ] {
         let case = Case::of(kind, &[with(pod(owner, &broken), patch)]);
-        assert_eq!(case.told(), expected, "{kind} {owner} {patch}");
+        assert_eq!(case.summary(), expected, "{kind} {owner} {patch}");
     }
     let mut unseen = Case::of("Deployment", &[pod("new", &broken)]);
     unseen.workload = workload("Deployment", &json!({"metadata": {"generation": 3}}));
-    assert_eq!(unseen.told(), "");
+    assert_eq!(unseen.summary(), "");
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn rejected_pods_are_reported_without_their_names() {
         let mut case = Case::of(kind, &[]);
         case.events = vec![event("workload", "FailedCreate", &message)];
         assert_eq!(
-            case.told(),
+            case.summary(),
             format!("PodRejected: can't create Pods: {why}")
         );
         let later = json!({"metadata": {"creationTimestamp": ago(1)}});
@@ -176,14 +176,14 @@ fn rejected_pods_are_reported_without_their_names() {
             pod("workload", &waiting("ContainerCreating", "")),
             &later,
         )];
-        assert_eq!(case.told(), "", "a Pod was created after the event");
+        assert_eq!(case.summary(), "", "a Pod was created after the event");
     }
     let failure = json!({"type": "ReplicaFailure", "status": "True",
         "message": format!("pods \"app-1-x7k2p\" is forbidden: {quota}")});
     let mut case = Case::of("Deployment", &[]);
     case.workload = workload("Deployment", &json!({"status": {"conditions": [failure]}}));
     assert_eq!(
-        case.told(),
+        case.summary(),
         format!("PodRejected: can't create Pods: {short}")
     );
 }
@@ -196,19 +196,19 @@ fn progress_deadline_is_reported_only_if_no_pod_has_a_problem() {
     case.workload = workload("Deployment", &json!({"status": {"conditions": [late]}}));
     let failed =
         "ObjectFailed: has failed: its rollout makes no progress (ProgressDeadlineExceeded)";
-    assert_eq!(case.told(), failed);
+    assert_eq!(case.summary(), failed);
     case.pods = vec![pod("new", &waiting("ImagePullBackOff", ""))];
-    assert_eq!(case.told(), PULL);
+    assert_eq!(case.summary(), PULL);
 }
 
 #[test]
 fn failed_job_keeps_its_diagnosis_after_its_pods_are_deleted() {
     let mut case = Case::of("Job", &[]);
     case.previous = Some(Finding::new(Cause::CrashLoop, "crashes"));
-    assert_eq!(case.told(), "");
+    assert_eq!(case.summary(), "");
     let failed = json!({"status": {"conditions": [{"type": "Failed", "status": "True"}]}});
     case.workload = workload("Job", &failed);
-    assert_eq!(case.told(), "CrashLoop: crashes");
+    assert_eq!(case.summary(), "CrashLoop: crashes");
 }
 
 #[test]
@@ -222,7 +222,7 @@ fn missing_list_permission_is_reported_unless_the_cause_is_known() {
     ] {
         let mut case = Case::of("Deployment", &[pod("new", &waiting(reason, ""))]);
         case.denied = Some(denied);
-        assert_eq!(case.told(), expected, "{denied:?}");
+        assert_eq!(case.summary(), expected, "{denied:?}");
     }
 }
 
@@ -232,10 +232,10 @@ fn failed_workload_message_names_the_missing_permission() {
     let late = json!({"status": {"conditions": [
         {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}]}});
     (case.workload, case.denied) = (workload("Deployment", &late), Some(Source::Pods));
-    let told = case.told();
+    let summary = case.summary();
     assert!(
-        told.starts_with("ObjectFailed") && told.contains("no right to list pods"),
-        "{told}"
+        summary.starts_with("ObjectFailed") && summary.contains("no right to list pods"),
+        "{summary}"
     );
 }
 
@@ -246,7 +246,7 @@ fn failed_create_event_is_ignored_after_a_pod_is_created() {
         let rejected = event("workload", "FailedCreate", "exceeded quota: q");
         case.events = vec![with(rejected, &json!({"lastTimestamp": ago(seconds_ago)}))];
         assert_eq!(
-            case.told().starts_with("PodRejected"),
+            case.summary().starts_with("PodRejected"),
             is_rejected,
             "{seconds_ago}"
         );

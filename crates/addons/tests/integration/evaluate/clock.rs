@@ -126,10 +126,11 @@ fn timeout_is_reported_between_retries() {
     let mut addon = timed();
     addon.now = at("12:00:00");
     addon.pass(&failed());
-    let look = |addon: &Addon, when| again(&addon.status, addon.generation, addon.terms, at(when));
-    let (status, ends) = look(&addon, "12:09:59");
+    let recheck =
+        |addon: &Addon, when| again(&addon.status, addon.generation, addon.terms, at(when));
+    let (status, ends) = recheck(&addon, "12:09:59");
     assert_eq!((status, ends), (addon.status.clone(), Some(at("12:10:00"))));
-    let (status, ends) = look(&addon, "12:10:00");
+    let (status, ends) = recheck(&addon, "12:10:00");
     assert_eq!(ends, None);
     assert_eq!(status.next_attempt_time, addon.status.next_attempt_time);
     addon.status = status;
@@ -137,7 +138,7 @@ fn timeout_is_reported_between_retries() {
         addon.line(),
         "Ready=False/Timeout Rendered=False/FetchFailed Stalled=True/Timeout"
     );
-    let (status, ends) = look(&addon, "12:11:00");
+    let (status, ends) = recheck(&addon, "12:11:00");
     assert_eq!((status, ends), (addon.status.clone(), None), "told once");
 }
 

@@ -129,12 +129,12 @@ impl Machine {
             ghost: Ghost::default(),
             passed: false,
         };
-        new.look();
+        new.reconcile();
         new
     }
 
     /// Derives the inputs from the spec and the Secret, as the hub does.
-    fn look(&mut self) {
+    fn reconcile(&mut self) {
         let case = &mut self.case;
         (case.digest, case.config, case.credentials) = match (self.url, self.secret) {
             (_, Secret::Missing) => {
@@ -215,7 +215,7 @@ impl Machine {
                 asked,
             } => self.pass(remote, jitter, asked),
         }
-        self.look();
+        self.reconcile();
     }
 
     fn pass(&mut self, remote: Remote, jitter: f64, asked: bool) {
@@ -298,22 +298,22 @@ impl Machine {
     fn check(&self, was: &Self, tried: bool) {
         let case = &self.case;
         let status = &case.current;
-        let told = || format!("{was:#?}\n→ {status:#?}");
+        let context = || format!("{was:#?}\n→ {status:#?}");
         let kstatus = case.kstatus();
         assert!(
             kstatus != Status::Current || self.is_catalogue_good(),
             "a broken catalogue reads as Current: {}",
-            told()
+            context()
         );
         let failures = status.consecutive_fetch_failures.unwrap_or(0);
-        assert_eq!(failures, self.ghost.failures, "{}", told());
+        assert_eq!(failures, self.ghost.failures, "{}", context());
         let is_spent = failures == MAX_FAILURES;
         let stalled = condition(status, STALLED);
         if is_spent {
             assert!(
                 stalled.is_some(),
                 "five failures and not stalled: {}",
-                told()
+                context()
             );
         }
         let has_evidence = self.ghost.read.is_some() && self.ghost.read == self.digest();
@@ -323,34 +323,34 @@ impl Machine {
             assert!(
                 is_true(status, READY),
                 "the latch does not hold: {}",
-                told()
+                context()
             );
         }
         // A stall caused by the internal repository lasts until the next attempt.
         let is_other = stalled.is_some_and(|stalled| stalled.reason == "FetchFailed");
         if !is_other && self.url != Url::Bad && !is_spent {
-            assert!(stalled.is_none(), "stalled for nothing: {}", told());
+            assert!(stalled.is_none(), "stalled for nothing: {}", context());
         }
         if case.suspended {
-            assert!(!tried, "{}", told());
+            assert!(!tried, "{}", context());
             let ready = condition(status, READY).unwrap();
-            assert!(ready.message.contains("spec.suspend"), "{}", told());
+            assert!(ready.message.contains("spec.suspend"), "{}", context());
             let good = is_whole && self.is_catalogue_good();
-            assert!(!good || kstatus == Status::Current, "{}", told());
+            assert!(!good || kstatus == Status::Current, "{}", context());
         }
         if self.can_be_read() {
             let next = self.next();
             assert!(
                 next.is_some_and(|next| next > case.now) || !tried,
                 "{}",
-                told()
+                context()
             );
         }
         let is_busy = condition(status, RECONCILING).is_some();
         assert!(
             is_healthy(status) || is_busy || stalled.is_some(),
             "{}",
-            told()
+            context()
         );
     }
 

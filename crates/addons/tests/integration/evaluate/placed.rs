@@ -61,15 +61,15 @@ impl Addon {
 
     fn check(&self, was: &AddonStatus, outcome: &Outcome, requeue: Option<SignedDuration>) {
         let status = &self.status;
-        let told = || format!("{outcome:?} {status:#?}");
+        let context = || format!("{outcome:?} {status:#?}");
         let list = status.conditions.as_deref().unwrap();
         let is = |type_| conditions::is_true(list, type_);
         let has = |type_| conditions::find(list, type_).is_some();
         let abnormal = usize::from(has("Reconciling")) + usize::from(has("Stalled"));
-        assert_eq!(abnormal, usize::from(!is("Ready")), "{}", told());
-        assert!(!has("Reconciling") || is("Reconciling"), "{}", told());
-        assert!(!has("Stalled") || is("Stalled"), "{}", told());
-        assert!(!is("Ready") || is("Rendered"), "{}", told());
+        assert_eq!(abnormal, usize::from(!is("Ready")), "{}", context());
+        assert!(!has("Reconciling") || is("Reconciling"), "{}", context());
+        assert!(!has("Stalled") || is("Stalled"), "{}", context());
+        assert!(!is("Ready") || is("Rendered"), "{}", context());
         assert_eq!(status.observed_generation, Some(self.generation));
         for found in list {
             assert_eq!(found.observed_generation, Some(self.generation));
@@ -81,7 +81,7 @@ impl Addon {
             (false, true) => Status::Failed,
             (false, false) => Status::InProgress,
         };
-        assert_eq!(self.kstatus(), expected, "{}", told());
+        assert_eq!(self.kstatus(), expected, "{}", context());
         // The fields that describe the last render must not change.
         let bare = |status: &AddonStatus| AddonStatus {
             conditions: None,
@@ -98,7 +98,7 @@ impl Addon {
         assert!(
             is_timed || requeue.is_some() == is_tried_again,
             "{}",
-            told()
+            context()
         );
         assert_eq!(status.next_attempt_time.is_some(), is_tried_again);
         assert_eq!(status.consecutive_failures.is_some(), is_tried_again);
@@ -108,7 +108,7 @@ impl Addon {
             assert!((4..=LONGEST + LONGEST / 10).contains(&requeue.as_secs()));
             let late = (self.now + requeue).duration_since(next.0);
             assert!(late < SignedDuration::from_secs(1) && !late.is_negative());
-            assert!(status.consecutive_failures > Some(0), "{}", told());
+            assert!(status.consecutive_failures > Some(0), "{}", context());
         }
     }
 

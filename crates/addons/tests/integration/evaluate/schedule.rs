@@ -19,7 +19,7 @@ fn seconds(seconds: i64) -> SignedDuration {
     SignedDuration::from_secs(seconds)
 }
 
-fn distance(interval: SignedDuration, failures: i32, jitter: f64) -> SignedDuration {
+fn time_to_next(interval: SignedDuration, failures: i32, jitter: f64) -> SignedDuration {
     let now = at("12:00:00");
     next(now, interval, failures, None, jitter).duration_since(now)
 }
@@ -39,7 +39,7 @@ fn default_interval_backs_off_to_one_hour_with_jitter() {
     let mut passed = (0, 0, 0);
     for (n, base, shortest, longest, since) in rows {
         assert_eq!(delay(minutes(5), n), seconds(base), "{n}");
-        let at_jitter = |jitter| distance(minutes(5), n, jitter).as_secs();
+        let at_jitter = |jitter| time_to_next(minutes(5), n, jitter).as_secs();
         let (base, shortest, longest) = {
             assert_eq!(at_jitter(-1.0), shortest, "{n}");
             assert_eq!(at_jitter(0.0), base, "{n}");
@@ -91,7 +91,7 @@ fn third_failure_is_retried_after_four_intervals_with_jitter() {
 fn terminal_failure_is_retried_after_an_hour_and_recovers() {
     let mut case = Case::healthy().with(|case| case.now = at("12:00:00"));
     let decision = case.pass(terminal(Fault::AuthenticationFailed, "401"));
-    assert_eq!(times(case.now, &decision), "n=5 next=1h look=1h");
+    assert_eq!(times(case.now, &decision), "n=5 next=1h requeue=1h");
     assert_eq!(
         line(&case.current),
         "Ready=False/AuthenticationFailed Synced=False/SyncFailed Stalled=AuthenticationFailed"
@@ -99,7 +99,7 @@ fn terminal_failure_is_retried_after_an_hour_and_recovers() {
     case.now = at("13:00:00");
     assert!(case.should_attempt(), "the very second counts");
     let decision = case.pass(read());
-    assert_eq!(times(case.now, &decision), "n=0 next=5m look=5m");
+    assert_eq!(times(case.now, &decision), "n=0 next=5m requeue=5m");
     assert_eq!(
         line(&case.current),
         "Ready=True/Success Synced=True/Success"
@@ -227,7 +227,7 @@ fn schedule_does_not_overflow_on_extreme_inputs() {
     let far = next(at("12:00:00"), SignedDuration::MAX, 1, None, 0.0);
     assert!(far > at("23:00:00"));
     for odd in [f64::NAN, f64::INFINITY, f64::NEG_INFINITY, 1e300] {
-        let found = distance(minutes(5), 0, odd).as_secs();
+        let found = time_to_next(minutes(5), 0, odd).as_secs();
         assert!((270..=330).contains(&found), "{odd}: {found}");
     }
 }
@@ -238,7 +238,7 @@ fn failed_addon_chart_writes_are_retried_after_30_seconds() {
     for _ in 0..20 {
         let decision = case.pass(unwritten());
         // The retry is delayed, because the status update itself triggers a reconcile.
-        assert_eq!(times(case.now, &decision), "n=0 next=30s look=30s");
+        assert_eq!(times(case.now, &decision), "n=0 next=30s requeue=30s");
         assert!(!case.should_attempt());
         case.now += seconds(30);
         assert!(case.should_attempt());

@@ -196,20 +196,20 @@ pub fn is_healthy(status: &RepositoryStatus) -> bool {
 /// Checks the invariants of every decision.
 fn check(case: &Case, tried: bool, decision: &Decision) {
     let status = &decision.status;
-    let told = || format!("{case:?}\n→ {decision:?}");
+    let context = || format!("{case:?}\n→ {decision:?}");
     let list = status.conditions.as_deref().unwrap_or_default();
     let mut types: Vec<_> = list.iter().map(|found| found.type_.as_str()).collect();
     let all = types.len();
     types.sort_unstable();
     types.dedup();
-    assert_eq!(types.len(), all, "a type stands twice: {}", told());
+    assert_eq!(types.len(), all, "a type stands twice: {}", context());
     let known = [READY, SYNCED, RECONCILING, STALLED];
     assert!(
         types.iter().all(|type_| known.contains(type_)),
         "{}",
-        told()
+        context()
     );
-    assert!(types.contains(&READY), "{}", told());
+    assert!(types.contains(&READY), "{}", context());
 
     let abnormal = [RECONCILING, STALLED].map(|type_| condition(status, type_));
     let count = abnormal.iter().flatten().count();
@@ -219,22 +219,22 @@ fn check(case: &Case, tried: bool, decision: &Decision) {
             .flatten()
             .all(|found| found.status == "True"),
         "abnormal and not True is absent: {}",
-        told()
+        context()
     );
     assert_eq!(
         count,
         usize::from(!is_healthy(status)),
         "healthy has no abnormal condition, all else exactly one: {}",
-        told()
+        context()
     );
     let stalled = abnormal[1].is_some();
-    assert!(!(is_true(status, READY) && stalled), "{}", told());
+    assert!(!(is_true(status, READY) && stalled), "{}", context());
 
     assert_eq!(
         status.observed_generation,
         Some(case.generation),
         "{}",
-        told()
+        context()
     );
     for found in list {
         // Synced keeps the generation of the last attempt.
@@ -242,11 +242,11 @@ fn check(case: &Case, tried: bool, decision: &Decision) {
         assert!(
             is_kept || found.observed_generation == Some(case.generation),
             "{}",
-            told()
+            context()
         );
         let word = found.reason.chars().all(|c| c.is_ascii_alphanumeric());
-        assert!(word && !found.reason.is_empty(), "no reason: {}", told());
-        assert!(!found.message.is_empty(), "no message: {}", told());
+        assert!(word && !found.reason.is_empty(), "no reason: {}", context());
+        assert!(!found.message.is_empty(), "no message: {}", context());
     }
     let written = Case {
         current: status.clone(),
@@ -257,39 +257,43 @@ fn check(case: &Case, tried: bool, decision: &Decision) {
         (false, true) => Status::Failed,
         (false, false) => Status::InProgress,
     };
-    assert_eq!(written.kstatus(), expected, "{}", told());
-    check_schedule(case, tried, decision, &told);
+    assert_eq!(written.kstatus(), expected, "{}", context());
+    check_schedule(case, tried, decision, &context);
 }
 
-fn check_schedule(case: &Case, tried: bool, decision: &Decision, told: &dyn Fn() -> String) {
+fn check_schedule(case: &Case, tried: bool, decision: &Decision, context: &dyn Fn() -> String) {
     let status = &decision.status;
     let failures = status.consecutive_fetch_failures;
     assert!(
         failures.is_none_or(|n| (1..=schedule::MAX_FAILURES).contains(&n)),
         "{}",
-        told()
+        context()
     );
     if let Some(next) = &status.next_sync_time {
         let longest = schedule::cap(case.interval).as_nanos() * 11 / 10;
         let left = next.0.duration_since(case.now).as_nanos();
-        assert!(left <= longest, "further than 1.1 caps: {}", told());
-        assert_eq!(next.0.subsec_nanosecond(), 0, "{}", told());
+        assert!(left <= longest, "further than 1.1 caps: {}", context());
+        assert_eq!(next.0.subsec_nanosecond(), 0, "{}", context());
         assert!(
             !tried || left > 0 || case.now == Timestamp::MAX,
             "{}",
-            told()
+            context()
         );
     }
     assert!(
         status.next_sync_time.is_some() || !tried,
         "an attempt has a next one: {}",
-        told()
+        context()
     );
     if let Some(after) = decision.requeue_after {
         let next = status.next_sync_time.as_ref().map(|next| next.0);
         let left = next.map_or(SignedDuration::ZERO, |next| next.duration_since(case.now));
         let soonest = SignedDuration::from_secs(1);
-        assert!(after == left.max(soonest) || next.is_none(), "{}", told());
+        assert!(
+            after == left.max(soonest) || next.is_none(),
+            "{}",
+            context()
+        );
     }
 }
 
@@ -306,17 +310,17 @@ pub fn line(status: &RepositoryStatus) -> String {
     shown.collect::<Vec<_>>().join(" ")
 }
 
-/// Formats the failure count and the delays until the next attempt and reconcile, such as `n=1 next=5m look=5m`.
+/// Formats the failure count and the delays until the next attempt and reconcile, such as `n=1 next=5m requeue=5m`.
 pub fn times(now: Timestamp, decision: &Decision) -> String {
     let status = &decision.status;
     let next = status.next_sync_time.as_ref();
     let next = next.map_or("now".to_owned(), |next| {
         duration::show(next.0.duration_since(now))
     });
-    let look = decision.requeue_after.map(duration::show);
+    let requeue = decision.requeue_after.map(duration::show);
     format!(
-        "n={} next={next} look={}",
+        "n={} next={next} requeue={}",
         status.consecutive_fetch_failures.unwrap_or(0),
-        look.as_deref().unwrap_or("event")
+        requeue.as_deref().unwrap_or("event")
     )
 }

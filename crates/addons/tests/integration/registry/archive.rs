@@ -73,9 +73,9 @@ async fn classic_archive_is_fetched_by_relative_or_absolute_url() {
         Some(format!("sha256:{digest}")),
     ];
     let absolute = format!("http://{}/stable/web.tgz", double.host);
-    for told in digests {
+    for listed in digests {
         for url in ["web.tgz", "/stable/web.tgz", &absolute] {
-            let archive = fetch(&source, &indexed(url, told.clone())).await.unwrap();
+            let archive = fetch(&source, &indexed(url, listed.clone())).await.unwrap();
             let expected = Archive {
                 bytes: bytes.clone(),
                 digest,
@@ -198,14 +198,14 @@ async fn oci_url_in_a_classic_index_is_fetched() {
     double.held().push("charts/web", "1.0.0_a", &json!({}));
     let source = classic(&double, "");
     let digest = Digest::of_bytes(&archive_of("charts/web 1.0.0_a"));
-    for (url, told) in [
+    for (url, listed) in [
         (format!("oci://{}/charts/web", double.host), None),
         (
             format!("oci://{}/charts/web:1.0.0_a", double.host),
             Some(digest.to_string()),
         ),
     ] {
-        let archive = fetch(&source, &indexed(&url, told)).await.unwrap();
+        let archive = fetch(&source, &indexed(&url, listed)).await.unwrap();
         assert_eq!(archive.digest, digest, "{url}");
     }
     let url = format!("oci://{}/charts/web", double.host);
@@ -222,8 +222,8 @@ async fn registry_archive_is_fetched_by_tag_or_digest() {
         double.held().auth = auth;
         let digest = double.held().push("charts/web", "1.0.0_a", &json!({}));
         let source = double.source("charts/web", Some(&right()));
-        for told in [None, Some(digest.clone())] {
-            let archive = fetch(&source, &tagged("1.0.0+a", told)).await.unwrap();
+        for listed in [None, Some(digest.clone())] {
+            let archive = fetch(&source, &tagged("1.0.0+a", listed)).await.unwrap();
             assert_eq!(archive.bytes, archive_of("charts/web 1.0.0_a"));
             assert_eq!(archive.digest, Digest::of_bytes(&archive.bytes));
             assert_eq!(archive.version, "1.0.0+a");

@@ -21,10 +21,10 @@ fn running(seconds: i64) -> Value {
     json!({"started": true, "state": {"running": {"startedAt": ago(seconds)}}})
 }
 
-fn told(pod: Value, events: &[Value]) -> String {
+fn summary(pod: Value, events: &[Value]) -> String {
     let mut case = Case::of("Deployment", &[pod]);
     case.events = events.to_vec();
-    case.told()
+    case.summary()
 }
 
 #[test]
@@ -60,10 +60,10 @@ fn container_and_init_container_failures_are_diagnosed() {
         (json!({"state": exit(3, "Error")}), ""),
     ] {
         let pod = pod("new", &status);
-        assert_eq!(told(pod.clone(), &[]), expected, "{status}");
+        assert_eq!(summary(pod.clone(), &[]), expected, "{status}");
         let init = json!({"spec": {"containers": null, "initContainers": pod["spec"]["containers"]},
             "status": {"containerStatuses": null, "initContainerStatuses": pod["status"]["containerStatuses"]}});
-        assert_eq!(told(with(pod, &init), &[]), expected, "init: {status}");
+        assert_eq!(summary(with(pod, &init), &[]), expected, "init: {status}");
     }
 }
 
@@ -88,9 +88,9 @@ fn crash_loop_message_is_the_same_in_every_phase() {
         (restarted(running(60), 7, true), "", ""),
     ] {
         let mut case = Case::of("Deployment", &[pod("new", &status)]);
-        assert_eq!(case.told(), at_first, "{status}");
+        assert_eq!(case.summary(), at_first, "{status}");
         case.previous = Some(Finding::new(Cause::CrashLoop, ""));
-        assert_eq!(case.told(), later, "{status}");
+        assert_eq!(case.summary(), later, "{status}");
     }
 }
 
@@ -125,7 +125,7 @@ fn probe_failures_are_reported_after_the_threshold_without_output() {
     ] {
         let events = [event("pod", "Unhealthy", message)];
         assert_eq!(
-            told(pod("new", &container), &events),
+            summary(pod("new", &container), &events),
             expected,
             "{container}"
         );
@@ -133,7 +133,7 @@ fn probe_failures_are_reported_after_the_threshold_without_output() {
     let mut exec = pod("new", &running(30));
     exec["spec"]["containers"][0]["readinessProbe"] = json!({"exec": {"command": ["check"]}});
     let events = [event("pod", "Unhealthy", status)];
-    assert_eq!(told(exec, &events), fails("readiness", ""));
+    assert_eq!(summary(exec, &events), fails("readiness", ""));
 }
 
 #[test]
@@ -159,13 +159,17 @@ fn mount_and_sandbox_failures_are_diagnosed_from_events() {
         ("FailedCreatePodSandBox", "sandbox 3f9a", sandbox.to_owned()),
     ] {
         let events = [event("pod", reason, &format!("{setup}{why}"))];
-        assert_eq!(told(creating.clone(), &events), expected);
+        assert_eq!(summary(creating.clone(), &events), expected);
         for patch in [
             json!({"metadata": {"creationTimestamp": ago(9)}}),
             json!({"metadata": {"uid": "its successor"}}),
             json!({"status": {"conditions": [{"type": "PodReadyToStartContainers", "status": "True"}]}}),
         ] {
-            assert_eq!(told(with(creating.clone(), &patch), &events), "", "{patch}");
+            assert_eq!(
+                summary(with(creating.clone(), &patch), &events),
+                "",
+                "{patch}"
+            );
         }
     }
 }
@@ -203,7 +207,7 @@ fn unscheduled_pod_reports_missing_capacity_or_an_unbound_claim() {
             json!({"metadata": {"namespace": "web", "name": "data"}, "spec": {"storageClassName": "fast"},
                 "status": {"phase": phase}})
         }));
-        assert_eq!(case.told(), expected, "{patch}");
+        assert_eq!(case.summary(), expected, "{patch}");
     }
 }
 
@@ -225,6 +229,6 @@ fn replaced_failed_pod_is_reported_only_for_jobs() {
         let mut case = Case::of(kind, &[failed]);
         case.pods
             .extend(is_replaced.then(|| pod("workload", &running(1))));
-        assert_eq!(case.told(), expected, "{kind}");
+        assert_eq!(case.summary(), expected, "{kind}");
     }
 }
