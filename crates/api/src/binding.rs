@@ -71,19 +71,19 @@ pub struct BindingSpec {
     pub apply_strategy: Option<ApplyStrategy>,
 }
 
-/// Life of a binding. Not an enum in the schema: other writers may add states.
+/// Lifecycle state of a binding. The schema does not restrict the values, because other controllers may add states.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(from = "String", into = "String")]
 #[schemars(with = "String")]
 pub enum BindingState {
-    /// Chosen by the scheduler, not rolled out.
+    /// The scheduler chose the cluster, but the rollout has not reached it yet.
     #[default]
     Scheduled,
-    /// Rolled out.
+    /// The rollout has reached the cluster.
     Bound,
-    /// No longer chosen; to be removed.
+    /// The scheduler no longer chooses the cluster. The binding will be removed.
     Unscheduled,
-    /// Written by somebody else; treated like Scheduled.
+    /// A state that another controller wrote. The hub treats it as Scheduled.
     Other(String),
 }
 

@@ -46,8 +46,8 @@ pub struct EvictionSpec {
         {"rule": "self == oldSelf",
          "message": "clusterName is immutable; create another eviction"}]))]
     pub cluster_name: String,
-    /// Extension: what becomes of the eviction while the budget, or the state of the placement on the
-    /// cluster, does not allow it; absent means Never.
+    /// Extension: whether the eviction waits if the disruption budget, or the state of the placement on the cluster,
+    /// does not allow it. Defaults to Never.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<EvictionRetry>,
 }
@@ -55,9 +55,9 @@ pub struct EvictionSpec {
 /// How the hub handles an eviction that is not currently allowed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum EvictionRetry {
-    /// It has failed.
+    /// The eviction fails.
     Never,
-    /// It waits until it is allowed.
+    /// The eviction waits until it is allowed.
     WhenAllowed,
 }
 

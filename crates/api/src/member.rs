@@ -133,9 +133,9 @@ pub struct DeleteOptions {
 /// Whether admission checks the deletion.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum DeleteValidationMode {
-    /// No check.
+    /// Admission does not check the deletion.
     Skip,
-    /// Check.
+    /// Admission checks the deletion.
     Strict,
 }
 

@@ -66,7 +66,7 @@ pub struct ResourceOverrideSpec {
 pub struct PlacementRef {
     /// Name of the placement.
     pub name: String,
-    /// Which kind of placement; a namespaced one is in the override's own namespace. Absent means Cluster.
+    /// Scope of the placement. A namespaced placement must be in the override's namespace. Defaults to Cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Cluster"))]
     pub scope: Option<ResourceScope>,
@@ -111,7 +111,7 @@ pub struct OverrideRule {
     /// Selects clusters by label. If unset, it matches no clusters. An empty list of terms matches all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_selector: Option<ClusterSelector>,
-    /// Whether objects are patched or left out; absent means JSONPatch.
+    /// Whether the rule patches objects or leaves them out. Defaults to JSONPatch.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "JSONPatch"))]
     pub override_type: Option<OverrideType>,
@@ -124,10 +124,10 @@ pub struct OverrideRule {
 /// How a rule changes an object.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum OverrideType {
-    /// It is patched.
+    /// The object is patched.
     #[serde(rename = "JSONPatch")]
     JsonPatch,
-    /// It is not placed.
+    /// The object is not placed.
     Delete,
 }
 
@@ -151,9 +151,9 @@ pub struct JsonPatchOverride {
 pub enum JsonPatchOperator {
     /// Adds a field, or inserts into a list.
     Add,
-    /// Removes a field that is there.
+    /// Removes an existing field.
     Remove,
-    /// Replaces a field that is there.
+    /// Replaces an existing field.
     Replace,
 }
 

@@ -114,9 +114,9 @@ pub struct PlacementSpec {
 /// Who can read a placement's status.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum StatusReportingScope {
-    /// Only on the cluster-scoped placement.
+    /// The status is only on the cluster-scoped placement.
     ClusterScopeOnly,
-    /// Also as a ClusterResourcePlacementStatus in the selected namespace.
+    /// The hub also copies the status to a ClusterResourcePlacementStatus in the selected namespace.
     NamespaceAccessible,
 }
 
@@ -137,7 +137,7 @@ pub struct ResourceSelectorTerm {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::LabelSelector>")]
     pub label_selector: Option<LabelSelector>,
-    /// For a Namespace: whether its contents come along.
+    /// Whether a selected Namespace includes the objects in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "NamespaceWithResources"))]
     pub selection_scope: Option<SelectionScope>,
@@ -150,6 +150,6 @@ pub enum SelectionScope {
     NamespaceOnly,
     /// The Namespace and everything in it that can be placed.
     NamespaceWithResources,
-    /// The Namespace and what the other selectors choose in it.
+    /// The Namespace and the objects in it that the other selectors match.
     NamespaceWithResourceSelectors,
 }

@@ -45,17 +45,17 @@ pub struct InternalMemberClusterSpec {
     pub heartbeat_period_seconds: Option<i32>,
 }
 
-/// Whether a cluster is to be in the fleet. Not an enum in the schema.
+/// Whether a cluster should be in the fleet. The schema does not restrict the values.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(from = "String", into = "String")]
 #[schemars(with = "String")]
 pub enum MembershipState {
-    /// It is.
+    /// The cluster should be in the fleet.
     #[default]
     Join,
-    /// It is to leave.
+    /// The cluster should leave the fleet.
     Leave,
-    /// Written by somebody else; agents ignore it.
+    /// A state that another controller wrote. Agents ignore it.
     Other(String),
 }
 
@@ -240,7 +240,7 @@ pub struct DiffDetails {
     pub observed_diffs: Option<Vec<PatchDetail>>,
 }
 
-/// An object's status, mirrored.
+/// The mirrored status of an object.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BackReportedStatus {

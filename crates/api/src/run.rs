@@ -93,14 +93,14 @@ pub struct UpdateRunSpec {
     pub resource_snapshot_index: Option<String>,
     /// Name of the strategy that defines the stages. Immutable.
     pub staged_rollout_strategy_name: String,
-    /// What the run is to do; absent means Initialize.
+    /// Desired state of the run. Defaults to Initialize.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Initialize"))]
     pub state: Option<RunState>,
     /// Extension: how many clusters may fail in the whole run. If unset, failures don't end the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_threshold: Option<FailureThreshold>,
-    /// Extension: what happens when a cluster comes or goes while the run is under way; absent means Skip.
+    /// Extension: how the run handles clusters that are added or removed while it is in progress. Defaults to Skip.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub membership_changes: Option<MembershipChanges>,
 }
@@ -108,26 +108,26 @@ pub struct UpdateRunSpec {
 /// Desired state of the run.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
 pub enum RunState {
-    /// Stages are computed; nothing moves.
+    /// The run computes its stages, but updates no cluster.
     #[default]
     Initialize,
-    /// Clusters are updated.
+    /// The run updates clusters.
     Run,
-    /// No further cluster is begun with; those under way are waited for.
+    /// The run starts no more cluster updates, and waits for those in progress.
     Stop,
 }
 
 /// How a run in progress handles clusters that are added or removed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
 pub enum MembershipChanges {
-    /// A cluster that leaves is skipped, one that joins waits for the next run.
+    /// The run skips a cluster that leaves. A cluster that joins waits for the next run.
     #[default]
     Skip,
-    /// The run fails, as upstream's do.
+    /// The run fails, as it does in KubeFleet.
     Fail,
 }
 
-/// How many clusters may fail, and what counts as failed. A cluster that can't be reached never does.
+/// How many clusters may fail, and what counts as a failure. An unreachable cluster never counts as failed.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FailureThreshold {
@@ -144,7 +144,7 @@ pub struct FailureThreshold {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = DURATION_PATTERN))]
     pub unavailable_after: Option<String>,
-    /// What happens when more have failed; absent means Stop.
+    /// Action to take when too many clusters have failed. Defaults to Stop.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_exceeded: Option<OnExceeded>,
 }
@@ -152,11 +152,11 @@ pub struct FailureThreshold {
 /// A kind of cluster failure.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum FailureKind {
-    /// Its version could not be made or applied.
+    /// The cluster's version of the resources could not be rendered or applied.
     ApplyFailed,
-    /// It was updated, is reached, and did not become available in time (`unavailableAfter`).
+    /// The cluster was updated and is reachable, but did not become available within `unavailableAfter`.
     Unavailable,
-    /// It ran past the placement's timeout.
+    /// The cluster exceeded the placement's timeout.
     Timeout,
 }
 
@@ -166,7 +166,7 @@ pub enum OnExceeded {
     /// The run fails; clusters stay as they are.
     #[default]
     Stop,
-    /// The clusters that the run has moved go back to what they had, in reverse order; then it fails.
+    /// The run rolls the updated clusters back to their previous versions, in reverse order, and then fails.
     Rollback,
 }
 
@@ -268,7 +268,7 @@ pub struct ClusterStatus {
     pub previous: Option<ClusterVersion>,
 }
 
-/// What a cluster ran.
+/// The version that a cluster ran before an update.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterVersion {
@@ -375,9 +375,9 @@ pub struct StageTask {
     Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema,
 )]
 pub enum TaskType {
-    /// Time passes.
+    /// Waits for a fixed time.
     TimedWait,
-    /// Somebody approves.
+    /// Waits for a person's approval.
     Approval,
 }
 

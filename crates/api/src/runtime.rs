@@ -103,7 +103,7 @@ pub struct RuntimeSpec {
     pub scheduling: Option<Scheduling>,
 }
 
-/// An image: repository, and exactly one of tag and digest.
+/// A container image. Set the repository, and either a tag or a digest.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -125,7 +125,7 @@ pub struct Image {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71), regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
     pub digest: Option<String>,
-    /// When a node pulls it; absent means IfNotPresent.
+    /// When a node pulls the image. Defaults to IfNotPresent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pull_policy: Option<PullPolicy>,
 }
@@ -133,11 +133,11 @@ pub struct Image {
 /// When to pull the image.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum PullPolicy {
-    /// For each container.
+    /// The node pulls the image each time it starts a container.
     Always,
-    /// Where the node has it not.
+    /// The node pulls the image only if it does not have it yet.
     IfNotPresent,
-    /// Never.
+    /// The node never pulls the image.
     Never,
 }
 
@@ -185,14 +185,14 @@ pub struct Provider {
     pub secret_refs: Option<Vec<SecretVariable>>,
 }
 
-/// What a provider speaks.
+/// The API that a provider offers.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ProviderType {
-    /// As OpenAI's API.
+    /// An OpenAI-compatible API.
     #[default]
     Openai,
-    /// As Ollama's API.
+    /// An Ollama-compatible API.
     Ollama,
 }
 
@@ -257,7 +257,7 @@ pub struct SecretName {
     pub name: String,
 }
 
-/// How long things may take, in seconds. What is absent is left to the image, but for the last.
+/// Timeouts in seconds. If one is unset, the image uses its own default, except for `shutdownDrainSeconds`.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Timeouts {
@@ -279,7 +279,7 @@ pub struct Timeouts {
 /// The Service.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct ServicePart {
-    /// Its type; absent means ClusterIP.
+    /// Type of the Service. Defaults to ClusterIP.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
     /// Port of the Service. Defaults to 9000. The pods always listen on 9000.
@@ -291,11 +291,11 @@ pub struct ServicePart {
 /// Type of a Service.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ServiceType {
-    /// Reached from inside the cluster.
+    /// Reachable from inside the cluster.
     ClusterIP,
-    /// Reached at a port of each node, too.
+    /// Also reachable at a port of each node.
     NodePort,
-    /// Reached through a load balancer, too.
+    /// Also reachable through a load balancer.
     LoadBalancer,
 }
 

@@ -66,7 +66,7 @@ pub struct AppliedResourceMeta {
     /// UID on the member. Unset until applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uid: Option<String>,
-    /// Extension: whether we made the object or took it over.
+    /// Extension: whether Windlass created the object or took it over.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
     /// Extension: generation on the member after Windlass last applied the object.
@@ -87,9 +87,9 @@ pub struct AppliedResourceMeta {
 /// Whether Windlass created the object or took it over.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Origin {
-    /// We made it; removal deletes it.
+    /// Windlass created the object, and deletes it on removal.
     Created,
-    /// It was there before; removal releases it.
+    /// The object already existed. On removal, Windlass releases it and does not delete it.
     Adopted,
 }
 

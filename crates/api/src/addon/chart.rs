@@ -91,7 +91,7 @@ pub struct ChartVersion {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4), inner(length(max = 2048)))]
     pub urls: Option<Vec<String>>,
-    /// Why it can't be placed although the repository lists it.
+    /// Why this version can't be placed, although the repository lists it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unavailable: Option<Unavailable>,
 }
@@ -99,10 +99,10 @@ pub struct ChartVersion {
 /// Why a listed version can't be placed.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Unavailable {
-    /// An Addon uses it and the repository does not offer it any more.
+    /// An Addon uses the version, but the repository no longer offers it.
     RemovedFromRepository,
-    /// What stands under its tag in the registry is no Helm chart.
+    /// The version's tag in the registry does not point to a Helm chart.
     UnsupportedMediaType,
-    /// It could not be looked at yet; the next reading tries again.
+    /// The hub has not fetched the version's details yet. The next read tries again.
     ResolvePending,
 }

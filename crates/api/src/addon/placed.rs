@@ -110,7 +110,7 @@ pub struct AddonSpec {
     pub placement: AddonPlacement,
 }
 
-/// Which chart, and which versions of it.
+/// Selects a chart and its version or version range.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChartChoice {
@@ -130,9 +130,9 @@ pub struct ChartChoice {
 /// How the hub handles newer versions of the chart.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum UpdatePolicy {
-    /// They show in the status. What is placed stays until the spec asks for another version.
+    /// The status reports newer versions. The placed version stays until the spec asks for another one.
     Manual,
-    /// They are rolled out.
+    /// The hub rolls out newer versions.
     Automatic,
 }
 
@@ -156,7 +156,7 @@ pub struct Capabilities {
     pub api_versions: Option<Vec<String>>,
 }
 
-/// Where an Addon goes: one of the two.
+/// Where to place an Addon. Set exactly one of the two fields.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -181,7 +181,7 @@ pub struct PlacementReference {
     pub name: String,
 }
 
-/// Which clusters, and how a change gets there; as in a ClusterResourcePlacement.
+/// Selects the clusters and the rollout strategy, as in a ClusterResourcePlacement.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InlinePlacement {

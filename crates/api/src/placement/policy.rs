@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::schema;
 
-/// Where resources go.
+/// Selects the clusters to place resources on.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlacementPolicy {
-    /// How clusters are chosen; absent means PickAll.
+    /// How the scheduler chooses clusters. Defaults to PickAll.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "PickAll"))]
     pub placement_type: Option<PlacementType>,
@@ -54,7 +54,7 @@ pub struct Affinity {
     pub cluster_affinity: Option<ClusterAffinity>,
 }
 
-/// Hard and soft wishes about clusters.
+/// Required and preferred terms for choosing clusters.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterAffinity {
@@ -66,7 +66,7 @@ pub struct ClusterAffinity {
     pub preferred_during_scheduling_ignored_during_execution: Option<Vec<PreferredClusterSelector>>,
 }
 
-/// A list of terms of which one has to match.
+/// A list of selector terms. A cluster must match at least one.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterSelector {
@@ -163,7 +163,7 @@ pub struct TopologySpreadConstraint {
 pub enum UnsatisfiableConstraintAction {
     /// The cluster is not chosen.
     DoNotSchedule,
-    /// The cluster scores low.
+    /// The cluster gets a lower score.
     ScheduleAnyway,
 }
 
@@ -187,7 +187,7 @@ pub struct Toleration {
     /// Taint value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// Taint effect; empty means all.
+    /// Taint effect to match. If empty, all effects match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effect: Option<TaintEffect>,
 }

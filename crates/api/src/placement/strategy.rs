@@ -10,7 +10,7 @@ use crate::schema;
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RolloutStrategy {
-    /// Who rolls out; absent means RollingUpdate.
+    /// Type of the rollout. Defaults to RollingUpdate.
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "RollingUpdate", "x-kubernetes-validations" = [
         {"rule": "!(self != 'External' && oldSelf == 'External')",
@@ -70,9 +70,9 @@ pub struct IgnoredDifferences {
 /// Type of the rollout, which determines who drives it.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum RolloutStrategyType {
-    /// The hub, within bounds.
+    /// The hub rolls out changes, within the limits of the rolling update.
     RollingUpdate,
-    /// Update runs, or a person.
+    /// Update runs or a person roll out changes.
     External,
 }
 
@@ -136,18 +136,18 @@ pub enum ComparisonOption {
 /// Whether to overwrite drifted objects.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToApply {
-    /// Always.
+    /// Windlass applies the manifest even if the object has drifted.
     Always,
-    /// Drift stops the apply and is reported.
+    /// If the object has drifted, Windlass reports the drift and does not apply the manifest.
     IfNotDrifted,
 }
 
 /// How manifests reach the member.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ApplyStrategyType {
-    /// Three-way merge in effect; served by forced server-side apply.
+    /// Behaves like a three-way merge. Windlass implements it with a forced server-side apply.
     ClientSideApply,
-    /// Server-side apply, conflicts reported.
+    /// Windlass uses server-side apply and reports conflicts.
     ServerSideApply,
     /// Nothing is applied; differences are reported.
     ReportDiff,
@@ -156,11 +156,11 @@ pub enum ApplyStrategyType {
 /// How to handle existing objects that Windlass does not own.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum WhenToTakeOver {
-    /// They are taken over.
+    /// Windlass takes over existing objects.
     Always,
-    /// They are taken over when nothing differs.
+    /// Windlass takes over an existing object only if it does not differ from the manifest.
     IfNoDiff,
-    /// They are left alone.
+    /// Windlass does not take over existing objects.
     Never,
 }
 
@@ -186,9 +186,9 @@ pub struct DeleteStrategy {
 /// Whether to delete or keep placed objects.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum DeletePropagationPolicy {
-    /// They stay, unowned.
+    /// The placed objects stay on the clusters, and the placement no longer owns them.
     Abandon,
-    /// They are removed.
+    /// The placed objects are deleted.
     Delete,
 }
 
@@ -203,7 +203,7 @@ pub struct ReportBackStrategy {
     #[serde(rename = "type")]
     #[schemars(extend("default" = "Disabled"))]
     pub type_: ReportBackStrategyType,
-    /// Where the mirrored status goes.
+    /// Where to write the mirrored status.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<ReportBackDestination>,
 }
@@ -217,11 +217,11 @@ pub enum ReportBackStrategyType {
     Mirror,
 }
 
-/// Where the mirrored status goes.
+/// Where to write the mirrored status.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ReportBackDestination {
-    /// Onto the hub's object.
+    /// The status is written to the original object on the hub.
     OriginalResource,
-    /// Into the Work.
+    /// The status is written to the Work.
     WorkAPI,
 }

@@ -65,7 +65,7 @@ impl JsonSchema for Quantity {
     }
 }
 
-/// Labels and annotations for the pods, beside the operator's.
+/// Labels and annotations for the pods, in addition to those that the operator sets.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 pub struct PodMetadata {
     /// Pod labels. Labels that the operator sets are not allowed.
@@ -124,7 +124,7 @@ pub struct Toleration {
         {"rule": concat!("self == '' || ", is_qualified_name!("self")),
          "message": "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"}]))]
     pub key: Option<String>,
-    /// How key and value are compared; absent means Equal.
+    /// How key and value are compared. Defaults to Equal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub operator: Option<Operator>,
     /// Value of the taint.
@@ -134,7 +134,7 @@ pub struct Toleration {
         regex(pattern = r"^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$")
     )]
     pub value: Option<String>,
-    /// Effect of the taint; absent means all.
+    /// Taint effect to match. If unset, all effects match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effect: Option<Effect>,
     /// Seconds that a pod stays on a node after the node gets the taint. If unset, the pod stays forever.
@@ -154,10 +154,10 @@ pub enum Operator {
 /// Effect of a taint.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum Effect {
-    /// No new pods.
+    /// New pods are not scheduled on the node.
     NoSchedule,
-    /// No new pods if there is another node.
+    /// New pods are scheduled on the node only if no other node fits.
     PreferNoSchedule,
-    /// No pods.
+    /// New pods are not scheduled on the node, and running pods are evicted.
     NoExecute,
 }
