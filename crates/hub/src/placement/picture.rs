@@ -1,31 +1,28 @@
 //! Reads everything that the decision about a placement depends on.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_api::ObjectKey;
-use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::{self, Missing, PlacementPlan};
 use windlass_plan::placement::runs::wants_latest;
-use windlass_plan::placement::status::{contents_shown, selected_before};
+use windlass_plan::placement::status::contents_shown;
 use windlass_plan::placement::status_copy::problem;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_rollout::run::is_initialized;
-use windlass_status::omissions::omitted_resources;
 
 use super::actor::Actor;
 use super::state::State;
 use crate::caches::BY_PLACEMENT;
 use crate::observe::rolled_up;
-use crate::select::{Known, waiting_in};
+use crate::select::{Known, remembered, waiting_in};
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
@@ -274,15 +271,19 @@ impl Actor {
         let selectors = &placement.spec.resource_selectors;
         let key = ObjectKey::of(placement);
         let groups = self.world.groups_of(&key);
-        let before = match self.remembered(placement, &groups).await {
+        let stored = async {
+            let Some(latest) = groups.newest() else {
+                return Ok(Vec::new());
+            };
+            let master = ObjectKey::namespaced(&key.namespace, latest.name);
+            let content = self.contents.get(&master).await?;
+            Ok(content.map_or_else(Vec::new, |content| content.identifiers()))
+        };
+        let before = match remembered(placement, stored).await {
             Ok(before) => before,
             Err(error) => {
-                let message = format!("can't read the latest snapshot: {}", error.message());
                 return Known {
-                    outcome: Err(SelectError::Api {
-                        message,
-                        retry: true,
-                    }),
+                    outcome: Err(error),
                     again: Some(clock::monotonic() + CONTENT_RETRY),
                 };
             }
@@ -290,24 +291,6 @@ impl Actor {
         self.resources
             .selected(&key, selectors, &before, groups.renders())
             .await
-    }
-
-    /// What a placement has selected so far. Some objects stay selected only for that reason, so the latest snapshot
-    /// completes a status that lists only a part of them.
-    async fn remembered<'a>(
-        &self,
-        placement: &'a Placement,
-        groups: &Groups,
-    ) -> Result<Cow<'a, [ResourceIdentifier]>, ApiError> {
-        let mut all = Cow::Borrowed(selected_before(placement));
-        let is_cut = placement.status.as_ref().map_or(0, omitted_resources) > 0;
-        if is_cut && let Some(latest) = groups.newest() {
-            let master = ObjectKey::namespaced(ObjectKey::of(placement).namespace, latest.name);
-            let content = self.contents.get(&master).await?;
-            all.to_mut()
-                .extend(content.iter().flat_map(|content| content.identifiers()));
-        }
-        Ok(all)
     }
 
     /// How long an Addon may still take to write its render before the status reports it; none: it has taken too

@@ -21,12 +21,12 @@ use windlass_api::{Condition, ObjectKey, Time, labels};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::cluster::is_push;
+use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::protection::{Protected, is_protected};
-use windlass_plan::placement::status::selected_before;
 use windlass_plan::placement::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{LeftOut, note};
@@ -44,7 +44,7 @@ use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::api_in;
 use crate::members::facts::heartbeat_every;
-use crate::select::{Resources, unanswered, waiting_in};
+use crate::select::{Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -418,14 +418,20 @@ async fn find(
         filter,
         Arc::new(move |_: &ObjectKey| notifier.notify_one()),
     );
+    let stored = async {
+        let Some((_, latest)) = groups.latest() else {
+            return Ok(Vec::new());
+        };
+        let parts = resources.read_parts(key, latest).await?;
+        let objects = parts.iter().flat_map(|part| &part.spec.selected_resources);
+        Ok(objects.map(|object| identifier_in(&object.0)).collect())
+    };
+    let before = remembered(placement, stored).await?;
+    let selectors = &placement.spec.resource_selectors;
     let until = clock::monotonic() + LONGEST;
-    let (selectors, before) = (
-        &placement.spec.resource_selectors,
-        selected_before(placement),
-    );
     loop {
         let found = resources
-            .select_and_list(key, selectors, before, groups.renders())
+            .select_and_list(key, selectors, &before, groups.renders())
             .await;
         let Err(SelectError::Pending(what)) = found else {
             return found.map(|(selection, left_out)| (resources, selection, left_out));

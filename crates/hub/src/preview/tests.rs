@@ -2,6 +2,7 @@
 
 pub(super) mod hub;
 mod many;
+mod remembered;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

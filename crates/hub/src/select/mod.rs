@@ -9,6 +9,7 @@
 //! | `enveloped` | the same rules for objects in envelopes |
 //! | `watches` | one metadata-only watch per kind that some placement needs, shared by all |
 //! | `pass` | one selection for a placement |
+//! | `remembered` | the objects that a placement has selected so far |
 //! | `kept` | the last selection, while it is valid |
 //! | `current` | whether that matches the API server |
 //! | [`renders`] | envelopes that Addons have created: only complete renders count |
@@ -26,6 +27,7 @@ mod fetch;
 mod held;
 mod kept;
 mod pass;
+mod remembered;
 mod stored;
 #[cfg(test)]
 mod tests;
@@ -59,6 +61,7 @@ use self::held::Holds;
 pub use self::kept::Known;
 use self::kept::{Basis, Kept};
 use self::pass::Pass;
+pub(crate) use self::remembered::remembered;
 use self::stored::Stored;
 pub(crate) use self::stored::waiting_in;
 use self::watches::Watches;

@@ -207,7 +207,7 @@ impl Resources {
     }
 
     /// Reads the latest snapshot of a placement, so that [`Self::hash_in`] does not have to read it again.
-    pub(super) async fn read_parts(
+    pub(crate) async fn read_parts(
         &self,
         placement: &ObjectKey,
         group: &Group,

@@ -1,0 +1,48 @@
+//! The earlier objects that the preview and the hub select with.
+
+use serde_json::{Value, json};
+use windlass_api::placement::ResourceIdentifier;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
+use windlass_plan::selection::error::SelectError;
+use windlass_status::omissions::omitted_note;
+
+use super::hub::{NOW, placement};
+use crate::select::remembered;
+
+fn accounts(names: &[&str]) -> Vec<ResourceIdentifier> {
+    let account = |name: &&str| json!({"version": "v1", "kind": "ServiceAccount", "name": name});
+    serde_json::from_value(names.iter().map(account).collect()).unwrap()
+}
+
+/// A placement whose status lists the account `a`, and has this note.
+fn with_note(note: &str) -> Placement {
+    let status = json!({"selectedResources": accounts(&["a"]), "conditions": [{
+        "type": "ClusterResourcePlacementScheduled", "status": "True", "reason": "R",
+        "message": format!("found 1 cluster; {note}"), "lastTransitionTime": NOW}]});
+    let mut placement = placement(&Value::Null, &Value::Null, "External");
+    placement.status = serde_json::from_value(status).unwrap();
+    placement
+}
+
+#[tokio::test]
+async fn snapshot_completes_a_truncated_status_without_duplicates() {
+    let placement = with_note(&omitted_note(2, "resource"));
+    let all = remembered(&placement, async { Ok(accounts(&["a", "b", "c"])) }).await;
+    assert_eq!(all.unwrap().into_owned(), accounts(&["a", "b", "c"]));
+}
+
+#[tokio::test]
+async fn unreadable_snapshot_fails_only_a_truncated_status() {
+    let outage = || async { Err(ApiError::transient("no answer")) };
+    let whole = with_note(&omitted_note(2, "cluster"));
+    let listed = remembered(&whole, outage()).await;
+    assert_eq!(listed.unwrap().into_owned(), accounts(&["a"]));
+
+    let truncated = with_note(&omitted_note(2, "resource"));
+    let expected = SelectError::Api {
+        message: "can't read the latest snapshot: no answer".to_owned(),
+        retry: true,
+    };
+    assert_eq!(remembered(&truncated, outage()).await, Err(expected));
+}
