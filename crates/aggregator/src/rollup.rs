@@ -210,8 +210,8 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
     let who = mover(view);
     if groups.keys().all(Option::is_none) {
         return match clusters.len() {
-            1 => format!("The cluster observes no resource index yet; {who}"),
-            number => format!("None of {number} clusters observes a resource index yet; {who}"),
+            1 => format!("The cluster has no version yet; {who}"),
+            number => format!("None of {number} clusters has a version yet; {who}"),
         };
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
