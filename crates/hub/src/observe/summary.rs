@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use windlass_api::binding::BindingState;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
+use windlass_plan::placement::bindings::is_selected;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::transitions::failing;
 
@@ -35,9 +35,7 @@ impl Summary {
     #[must_use]
     pub fn of(binding: &Binding) -> Option<Self> {
         let placement = placement_of(binding)?;
-        if binding.metadata.deletion_timestamp.is_some()
-            || binding.spec.state == BindingState::Unscheduled
-        {
+        if !is_selected(binding) {
             return None;
         }
         let stated = binding.status.as_ref();

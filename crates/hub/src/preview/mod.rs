@@ -24,7 +24,7 @@ use serde::Serialize;
 use serde_json::Value;
 use windlass_aggregator::{Scheduling, StatusForm};
 use windlass_api::Condition;
-use windlass_api::binding::{BindingState, BindingStatus};
+use windlass_api::binding::BindingStatus;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
@@ -33,6 +33,7 @@ use windlass_api::text;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
+use windlass_plan::placement::bindings::selected;
 use windlass_plan::placement::plan;
 use windlass_plan::placement::policy::verdict;
 use windlass_plan::placement::status::standing;
@@ -411,10 +412,7 @@ fn scheduled(live: &HubState, scheduling: Scheduling<'_>, now: Timestamp) -> Opt
 }
 
 fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
-    let held: BTreeSet<&str> = bindings
-        .iter()
-        .filter(|binding| binding.metadata.deletion_timestamp.is_none())
-        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
+    let held: BTreeSet<&str> = selected(bindings)
         .map(|binding| binding.spec.target_cluster.as_str())
         .collect();
     let mut known: BTreeMap<&str, Cluster> = BTreeMap::new();

@@ -9,12 +9,11 @@ use std::sync::Arc;
 use kube::Client;
 use serde::Serialize;
 use serde_json::Value;
-use windlass_api::binding::BindingState;
 use windlass_api::placement::{PlacementPolicy, PlacementType, ResourceIdentifier};
-use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
+use windlass_plan::placement::bindings::selected;
 use windlass_plan::placement::plan;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
@@ -75,22 +74,18 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     Ok(Visible { state, refusal })
 }
 
-fn selected(state: &HubState) -> impl Iterator<Item = &Arc<Binding>> {
-    state.picture.bindings.iter().filter(|binding| {
-        binding.metadata.deletion_timestamp.is_none()
-            && binding.spec.state != BindingState::Unscheduled
-    })
-}
-
 fn current_clusters(state: &HubState) -> Vec<String> {
-    let names: BTreeSet<&String> = selected(state).map(|b| &b.spec.target_cluster).collect();
+    let names: BTreeSet<&String> = selected(&state.picture.bindings)
+        .map(|b| &b.spec.target_cluster)
+        .collect();
     names.into_iter().cloned().collect()
 }
 
 /// Whether overrides may change what a cluster gets. Their effect depends on labels that the user can't read.
 #[must_use]
 pub fn may_be_overridden(state: &HubState) -> bool {
-    !state.meant.is_empty() || selected(state).any(|binding| !named_by(&binding.spec).is_empty())
+    !state.meant.is_empty()
+        || selected(&state.picture.bindings).any(|binding| !named_by(&binding.spec).is_empty())
 }
 
 /// As [`super::targets`]. A status counts if it is about the latest snapshot and about the binding's overrides.
@@ -101,7 +96,7 @@ pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectErro
     let mut targets = super::targets(state)?;
     let plan = plan::plan(&state.picture);
     let is_processed = !plan.creates_snapshot() && state.pending.is_empty();
-    for binding in selected(state) {
+    for binding in selected(&state.picture.bindings) {
         let is_current = is_processed
             && binding.spec.resource_snapshot_name == plan.latest.name
             && lag(binding) == 0;
@@ -118,7 +113,7 @@ pub fn is_status_current(state: &HubState) -> bool {
     let status = state.picture.placement.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_index.as_deref());
     let latest = plan::plan(&state.picture).latest.index.to_string();
-    selected(state).all(|binding| observed == Some(&latest) && lag(binding) == 0)
+    selected(&state.picture.bindings).all(|binding| observed == Some(&latest) && lag(binding) == 0)
 }
 
 /// The outline of a change; none if the selected resources are unknown.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
@@ -21,6 +21,7 @@ use super::permission::{Effect, granted};
 use super::pinned::{Labels, labels_for};
 use super::version::Version;
 use crate::owner::named_by;
+use crate::placement::bindings::selected;
 
 /// Maximum number of versions without a snapshot that messages name.
 const MAX_NAMED_VERSIONS: usize = 5;
@@ -208,14 +209,10 @@ impl Resolved {
     #[must_use]
     pub fn notes(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
         let concerns = |pending: &&Pending| {
-            bindings.iter().any(|binding| {
-                let live = binding.metadata.deletion_timestamp.is_none()
-                    && binding.spec.state != BindingState::Unscheduled;
-                live && match self.instead(pending, &binding.spec) {
-                    Instead::Waits => true,
-                    Instead::Named(version) => version.key() == pending.version.key(),
-                    Instead::Nothing => false,
-                }
+            selected(bindings).any(|binding| match self.instead(pending, &binding.spec) {
+                Instead::Waits => true,
+                Instead::Named(version) => version.key() == pending.version.key(),
+                Instead::Nothing => false,
             })
         };
         let mut notes: Vec<String> = self

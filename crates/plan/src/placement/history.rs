@@ -17,6 +17,7 @@ use windlass_api::{Condition, ObjectKey, labels, names};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::{find, is_true};
 
+use super::bindings::is_selected;
 use super::picture::Picture;
 use super::run_facts::{grace, named_index};
 use crate::overrides::pinned::{self, Labels};
@@ -111,10 +112,7 @@ impl<'a> History<'a> {
             placement_of_run(run) == key && grace(run) >= created.as_ref().map(|time| time.0)
         });
         runs.stable_sort_by_key(|run| order(run));
-        let selected = bindings.iter().filter(|binding| {
-            binding.spec.state != BindingState::Unscheduled
-                && binding.metadata.deletion_timestamp.is_none()
-        });
+        let selected = bindings.iter().filter(|binding| is_selected(binding));
         let bindings: BTreeMap<&str, &Binding> = selected
             .map(|binding| (binding.spec.target_cluster.as_str(), *binding))
             .collect_map();

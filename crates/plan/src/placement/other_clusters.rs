@@ -13,6 +13,7 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 
+use super::bindings::is_selected;
 use super::picture::Picture;
 use super::writes::PlacementPlan;
 
@@ -38,8 +39,7 @@ impl OtherClusters {
     ) -> Option<Self> {
         let schedule = &plan.schedule;
         let is_current = picture.bindings.iter().all(|binding| {
-            binding.metadata.deletion_timestamp.is_none()
-                && binding.spec.state != BindingState::Unscheduled
+            is_selected(binding)
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
         let selected = schedule.selected.iter().map(|one| &*one.cluster_name);

@@ -4,13 +4,13 @@
 use std::collections::{BTreeSet, HashMap};
 
 use kube_core::ResourceExt;
-use windlass_api::binding::BindingState;
 use windlass_api::labels;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_rollout::run::{Exceptions, version_of};
 use windlass_status::freshness::lag;
 
+use super::bindings::selected;
 use super::picture::Picture;
 use super::protection::is_protected;
 use crate::binding_status::refused;
@@ -150,10 +150,7 @@ pub(super) fn note_ran<'a>(picture: &'a Picture, run: &UpdateRun, exceptions: &m
 /// The selected clusters on which the current labels would change the effect of overrides.
 pub(super) fn relabelled(picture: &Picture) -> BTreeSet<&str> {
     let overrides = &picture.overrides;
-    let bindings = picture.bindings.iter();
-    bindings
-        .filter(|binding| binding.metadata.deletion_timestamp.is_none())
-        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
+    selected(&picture.bindings)
         .filter(|binding| overrides.effect_of(binding) != overrides.effect(&binding.spec))
         .map(|binding| binding.spec.target_cluster.as_str())
         .collect()

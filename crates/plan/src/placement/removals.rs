@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
 
+use super::bindings::is_selected;
 use super::picture::Picture;
 use super::protection::protects_all;
 use super::waiting::wait_reason;
@@ -43,10 +43,7 @@ pub(super) fn notes(picture: &Picture) -> Vec<String> {
 /// The bindings whose objects are deleted. If the cluster is selected again, its new binding takes them over.
 fn removed(picture: &Picture) -> Vec<&Binding> {
     let bindings = picture.bindings.iter().map(|binding| &**binding);
-    let (ending, live): (Vec<_>, Vec<_>) = bindings.partition(|binding| {
-        binding.metadata.deletion_timestamp.is_some()
-            || binding.spec.state == BindingState::Unscheduled
-    });
+    let (ending, live): (Vec<_>, Vec<_>) = bindings.partition(|binding| !is_selected(binding));
     if ending.is_empty() {
         return ending;
     }
@@ -117,6 +114,7 @@ fn listed(waits: &BTreeMap<&str, String>) -> String {
 mod tests {
     use kube_core::ResourceExt;
     use std::sync::Arc;
+    use windlass_api::binding::BindingState;
 
     use jiff::Timestamp;
     use windlass_api::Time;

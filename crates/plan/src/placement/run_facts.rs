@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
-use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::binding::BindingSpec;
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::ApplyStrategy;
@@ -25,7 +25,7 @@ use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-use super::bindings::{Digests, apply_strategy, staying};
+use super::bindings::{Digests, apply_strategy, selected, staying};
 use super::picture::Picture;
 use super::protection::would_hold;
 use super::{policy, records, summary};
@@ -86,11 +86,8 @@ impl<'a> RunFacts<'a> {
     ) -> Option<Self> {
         let policy_index = policy::latest_index(&picture.policies)?;
         let members = staying(&picture.clusters);
-        let chosen = picture.bindings.iter().filter(|binding| {
-            binding.metadata.deletion_timestamp.is_none()
-                && binding.spec.state != BindingState::Unscheduled
-                && members.contains(&binding.spec.target_cluster)
-        });
+        let chosen =
+            selected(&picture.bindings).filter(|b| members.contains(&b.spec.target_cluster));
         (!latest.name.is_empty()).then(|| Self {
             picture,
             is_settled: false,

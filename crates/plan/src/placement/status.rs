@@ -26,7 +26,7 @@ use windlass_status::transitions::{
     DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
 };
 
-use super::bindings::{Digests, behind};
+use super::bindings::{Digests, behind, is_selected};
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
@@ -450,8 +450,7 @@ pub fn standing(
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is
 /// given.
 fn counts(binding: &Binding, policy: Option<&str>) -> bool {
-    binding.metadata.deletion_timestamp.is_none()
-        && binding.spec.state != BindingState::Unscheduled
+    is_selected(binding)
         && policy.is_none_or(|policy| binding.spec.scheduling_policy_snapshot_name == policy)
 }
 

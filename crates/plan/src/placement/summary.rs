@@ -6,14 +6,13 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_aggregator::summary::{Report, Summary, summarize};
 use windlass_aggregator::{Mode, reachable};
-use windlass_api::binding::BindingState;
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
 
-use super::bindings::{Digests, behind};
+use super::bindings::{Digests, behind, selected};
 use super::picture::Picture;
 use crate::snapshots::LatestSnapshot;
 
@@ -28,7 +27,7 @@ pub(super) fn outdated<'a>(
         true => &behind(&picture.bindings, latest, &picture.overrides, None),
         false => held,
     };
-    let outdated = selected(picture).filter(|binding| {
+    let outdated = selected(&picture.bindings).filter(|binding| {
         binding.spec.resource_snapshot_name != latest.name
             || lack_overrides.contains(&binding.name_any())
     });
@@ -39,7 +38,7 @@ pub(super) fn outdated<'a>(
 
 /// Summarizes the selected clusters.
 pub(super) fn of(picture: &Picture, latest: &LatestSnapshot, outdated: &HashSet<&str>) -> Summary {
-    of_bindings(picture, latest, selected(picture), outdated)
+    of_bindings(picture, latest, selected(&picture.bindings), outdated)
 }
 
 /// What blocks the clusters that a run is updating or rolling back.
@@ -59,7 +58,7 @@ pub(super) fn blocked_in(
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
     let bindings =
-        selected(picture).filter(|binding| names.contains(&*binding.spec.target_cluster));
+        selected(&picture.bindings).filter(|binding| names.contains(&*binding.spec.target_cluster));
     of_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
 }
 
@@ -68,13 +67,6 @@ fn is_in_progress(cluster: &ClusterStatus) -> bool {
     is_true(conditions, RunCondition::Started.as_str())
         && !is_true(conditions, RunCondition::Skipped.as_str())
         && find(conditions, RunCondition::Succeeded.as_str()).is_none()
-}
-
-fn selected(picture: &Picture) -> impl Iterator<Item = &Arc<Binding>> {
-    picture.bindings.iter().filter(|binding| {
-        binding.metadata.deletion_timestamp.is_none()
-            && binding.spec.state != BindingState::Unscheduled
-    })
 }
 
 fn of_bindings<'a>(

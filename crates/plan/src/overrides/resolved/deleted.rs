@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::names::snapshot_index;
 use windlass_api::scoped::Binding;
@@ -23,13 +22,7 @@ use windlass_render::ObjectId;
 use super::Resolved;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, parent_of_named};
-
-fn selected(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &Arc<Binding>> {
-    bindings.iter().filter(|binding| {
-        binding.metadata.deletion_timestamp.is_none()
-            && binding.spec.state != BindingState::Unscheduled
-    })
-}
+use crate::placement::bindings::selected;
 
 impl Resolved {
     /// The overrides that bindings name but that no longer apply, each with the last of its named snapshots.
