@@ -19,6 +19,7 @@ pub mod omissions;
 pub mod processing;
 pub mod ready;
 pub mod run_transitions;
+pub mod runs;
 pub mod transitions;
 
 pub use conditions::NewCondition;

@@ -19,7 +19,8 @@ use windlass_api::Condition;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 
-use crate::conditions::{find, status};
+use crate::conditions::status;
+use crate::runs::{find, stages, tasks};
 use crate::transitions::{NAMED, Transition};
 
 /// Maximum number of clusters with their own event for one change. The run's message only counts the others.
@@ -31,12 +32,9 @@ pub fn of_run(old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) -> Vec<Trans
     let empty = UpdateRunStatus::default();
     let old = old.unwrap_or(&empty);
     let mut events = run(old, new);
-    let stages = old.stages_status.iter().flatten();
-    let back = old.rollback_status.iter().flatten();
-    let before: Vec<&StageStatus> = stages.chain(&old.deletion_stage_status).collect();
-    let before_back: Vec<&StageStatus> = back.collect();
-    let stages = new.stages_status.iter().flatten();
-    for stage in stages.chain(&new.deletion_stage_status) {
+    let before: Vec<&StageStatus> = stages(old).collect();
+    let before_back: Vec<&StageStatus> = old.rollback_status.iter().flatten().collect();
+    for stage in stages(new) {
         events.extend(of_stage(&before, stage));
     }
     for stage in new.rollback_status.iter().flatten() {
@@ -58,9 +56,9 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
             None,
         ));
     }
-    if let Some(condition) = get(after, RunCondition::Progressing)
-        && get(before, RunCondition::Progressing).is_none_or(|was| was.reason != condition.reason)
-        && get(after, RunCondition::Succeeded).is_none()
+    if let Some(condition) = find(after, RunCondition::Progressing)
+        && find(before, RunCondition::Progressing).is_none_or(|was| was.reason != condition.reason)
+        && find(after, RunCondition::Succeeded).is_none()
     {
         let is_stuck = condition.reason == RunReason::UpdateRunStuck.as_str();
         events.push(to_event(condition, is_stuck, "Update", None));
@@ -96,13 +94,8 @@ fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
         };
         events.push(event);
     }
-    let tasks = |stage: &StageStatus| {
-        let before = stage.before_stage_task_status.iter().flatten();
-        let all = before.chain(stage.after_stage_task_status.iter().flatten());
-        all.cloned().collect::<Vec<_>>()
-    };
-    for (at, task) in tasks(stage).iter().enumerate() {
-        let was = tasks(old).get(at).and_then(|task| task.conditions.clone());
+    for (at, task) in tasks(stage).enumerate() {
+        let was = tasks(old).nth(at).and_then(|task| task.conditions.clone());
         let approved = RunCondition::ApprovalRequestApproved;
         if let Some(condition) = changed(&was, &task.conditions, approved) {
             let mut event = to_event(condition, false, "Approve", None);
@@ -136,18 +129,14 @@ fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
     events
 }
 
-fn get(list: &Option<Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
-    find(list.as_deref()?, type_.as_str())
-}
-
 /// The condition, if its status has changed.
 fn changed<'a>(
     before: &Option<Vec<Condition>>,
     after: &'a Option<Vec<Condition>>,
     type_: RunCondition,
 ) -> Option<&'a Condition> {
-    let now = get(after, type_)?;
-    let was = get(before, type_).map(status);
+    let now = find(after, type_)?;
+    let was = find(before, type_).map(status);
     (was != Some(status(now))).then_some(now)
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::conditions::RunCondition;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{ObjectKey, names};
@@ -15,7 +15,7 @@ use windlass_cluster::{CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::conditions::{find, status};
+use windlass_status::runs::{clusters, index_used, is, tasks};
 
 use super::scoped::ScopedCache;
 use super::{BY_OVERRIDE, BY_PLACEMENT};
@@ -84,12 +84,9 @@ impl Runs {
 
     /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.
     pub(crate) fn leave(&self, placement: &ObjectKey, index: u64) -> bool {
-        self.open(placement).iter().all(|run| {
-            let status = run.status.as_ref();
-            // A new run has not yet recorded which snapshot it rolls out.
-            let used = status.and_then(|status| status.resource_snapshot_index_used.as_deref());
-            used.and_then(|used| used.parse().ok()) == Some(index)
-        })
+        // A new run has not yet recorded which snapshot it rolls out.
+        let runs = self.open(placement);
+        runs.iter().all(|run| index_used(run) == Some(index))
     }
 
     /// The approval requests that refer to a run.
@@ -103,14 +100,8 @@ impl Runs {
     #[must_use]
     pub fn requests_for(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
         let mut requests = self.requests_of(&ObjectKey::of(run));
-        let stages = run
-            .status
-            .iter()
-            .flat_map(|status| status.stages_status.iter().flatten());
-        let tasks = stages.flat_map(|stage| {
-            let before = stage.before_stage_task_status.iter().flatten();
-            before.chain(stage.after_stage_task_status.iter().flatten())
-        });
+        let stages = run.status.iter().flat_map(|status| &status.stages_status);
+        let tasks = stages.flatten().flat_map(tasks);
         let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
         for name in tasks.filter_map(|task| task.approval_request_name.as_ref()) {
             let is_known = |known: &Arc<ApprovalRequest>| known.name_any() == *name;
@@ -181,27 +172,14 @@ pub(crate) fn run_of(request: &ApprovalRequest) -> ObjectKey {
     ObjectKey::namespaced(namespace, &request.spec.parent_stage_rollout)
 }
 
-fn clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
-    let status = run.status.iter();
-    status
-        .flat_map(|status| status.stages_status.iter().flatten())
-        .flat_map(|stage| &stage.clusters)
-}
-
 fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
     let found = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
     // Most clusters had the same snapshot.
     let found: BTreeSet<&str> = found
         .filter_map(|version| version.resource_snapshot_name.as_deref())
         .collect();
-    let has_started = |cluster: &ClusterStatus| {
-        let conditions = cluster.conditions.as_deref().unwrap_or_default();
-        let started = find(conditions, RunCondition::Started.as_str());
-        started.is_some_and(|condition| status(condition) == Status::True)
-    };
-    let used = run.status.as_ref();
-    let used = used.and_then(|status| status.resource_snapshot_index_used.as_ref()?.parse().ok());
-    let used = used.filter(|_| clusters(run).any(has_started));
+    let has_started = |cluster: &ClusterStatus| is(&cluster.conditions, RunCondition::Started);
+    let used = index_used(run).filter(|_| clusters(run).any(has_started));
     let used = used.map(|index| names::master_snapshot(placement, index));
     found.into_iter().map(str::to_owned).chain(used).collect()
 }

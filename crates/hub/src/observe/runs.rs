@@ -10,13 +10,14 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Histogram, HistogramOpts, IntGaugeVec, Opts, Registry};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::run::{ClusterStatus, StageStatus, TaskStatus, UpdateRunStatus};
+use windlass_api::run::{ClusterStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{Condition, ObjectKey, Time};
 use windlass_cluster::Change;
 use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::status;
+use windlass_status::runs::{clusters_in, find, tasks};
 
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
@@ -79,21 +80,16 @@ impl RunObserver {
 
     /// Records the durations of the steps that finished between a run's old and new status.
     pub fn written(&self, old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) {
-        let stages = |status: Option<&UpdateRunStatus>| -> Vec<StageStatus> {
-            status
-                .and_then(|status| status.stages_status.clone())
-                .unwrap_or_default()
-        };
-        let before = stages(old);
+        let before = old.and_then(|old| old.stages_status.as_deref());
         for (at, stage) in new.stages_status.iter().flatten().enumerate() {
-            let was = before.get(at);
+            let was = before.and_then(|before| before.get(at));
             let is_new = was.is_none_or(|was| was.end_time.is_none());
             if let (true, Some(begin), Some(end)) = (is_new, &stage.start_time, &stage.end_time) {
                 self.stages.observe(seconds(begin, end));
             }
             for (at, task) in tasks(stage).enumerate() {
                 let was = was.and_then(|was| approved(tasks(was).nth(at)?));
-                let asked = get(&task.conditions, RunCondition::ApprovalRequestCreated);
+                let asked = find(&task.conditions, RunCondition::ApprovalRequestCreated);
                 if let (None, Some(asked), Some(approved)) = (was, asked, approved(task)) {
                     let (from, to) = (&asked.last_transition_time, &approved.last_transition_time);
                     self.approvals.observe(seconds(from, to));
@@ -103,17 +99,8 @@ impl RunObserver {
     }
 }
 
-fn tasks(stage: &StageStatus) -> impl Iterator<Item = &TaskStatus> {
-    let before = stage.before_stage_task_status.iter().flatten();
-    before.chain(stage.after_stage_task_status.iter().flatten())
-}
-
 fn approved(task: &TaskStatus) -> Option<&Condition> {
-    get(&task.conditions, RunCondition::ApprovalRequestApproved)
-}
-
-fn get(list: &Option<Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
-    find(list.as_deref()?, type_.as_str())
+    find(&task.conditions, RunCondition::ApprovalRequestApproved)
 }
 
 fn seconds(from: &Time, to: &Time) -> f64 {
@@ -124,7 +111,7 @@ impl Facts {
     fn of(run: &UpdateRun) -> Self {
         let empty = UpdateRunStatus::default();
         let reported = run.status.as_ref().unwrap_or(&empty);
-        let progressing = get(&reported.conditions, RunCondition::Progressing);
+        let progressing = find(&reported.conditions, RunCondition::Progressing);
         let state = state(reported, progressing);
         Self {
             placement: placement_of_run(run).to_string(),
@@ -133,32 +120,27 @@ impl Facts {
             state,
             waits_since: progressing
                 .filter(|_| state == "waiting")
-                .map(|reported| {
-                    asked_at(stage_statuses(run)).unwrap_or(reported.last_transition_time.0)
-                })
+                .map(|since| asked_at(reported).unwrap_or(since.last_transition_time.0))
                 .map(jiff::Timestamp::as_second),
             clusters: clusters(reported),
         }
     }
 }
 
-fn stage_statuses(run: &UpdateRun) -> impl Iterator<Item = &StageStatus> {
-    let status = run.status.iter();
-    status.flat_map(|status| status.stages_status.iter().flatten())
-}
-
 /// When the pending approval was requested, if there is one.
-fn asked_at<'a>(stages: impl Iterator<Item = &'a StageStatus>) -> Option<jiff::Timestamp> {
+fn asked_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> {
+    let stages = reported.stages_status.iter().flatten();
     let open = stages
         .flat_map(tasks)
         .filter(|task| approved(task).is_none());
-    let asked = open.filter_map(|task| get(&task.conditions, RunCondition::ApprovalRequestCreated));
+    let asked =
+        open.filter_map(|task| find(&task.conditions, RunCondition::ApprovalRequestCreated));
     asked.map(|asked| asked.last_transition_time.0).min()
 }
 
 /// A run's state in one word.
 fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'static str {
-    let status_of = |type_| get(&reported.conditions, type_).map(status);
+    let status_of = |type_| find(&reported.conditions, type_).map(status);
     match (
         status_of(RunCondition::Initialized),
         status_of(RunCondition::Succeeded),
@@ -190,15 +172,14 @@ fn clusters(reported: &UpdateRunStatus) -> [(&'static str, usize); 5] {
         ("failed", 0),
         ("skipped", 0),
     ];
-    let stages = reported.stages_status.iter().flatten();
-    for cluster in stages.flat_map(|stage| &stage.clusters) {
+    for cluster in clusters_in(reported) {
         counts[class(cluster)].1 += 1;
     }
     counts
 }
 
 fn class(cluster: &ClusterStatus) -> usize {
-    let status_of = |type_| get(&cluster.conditions, type_).map(status);
+    let status_of = |type_| find(&cluster.conditions, type_).map(status);
     match status_of(RunCondition::Succeeded) {
         Some(Status::True) => 2,
         Some(Status::False) => 3,

@@ -13,9 +13,9 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
-use windlass_api::{Condition, ObjectKey, labels, names};
+use windlass_api::{ObjectKey, labels, names};
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::conditions::{find, is_true};
+use windlass_status::runs::{self, clusters, index_used};
 
 use super::bindings::is_selected;
 use super::picture::Picture;
@@ -328,8 +328,8 @@ pub fn overrides_for(
 
 /// Times have whole seconds. Within one, the run that was written last is the later one.
 fn order(run: &UpdateRun) -> impl Ord + use<> {
-    let starts = clusters(run)
-        .filter_map(|cluster| find(conditions(cluster), RunCondition::Started.as_str()));
+    let starts =
+        clusters(run).filter_map(|cluster| runs::find(&cluster.conditions, RunCondition::Started));
     let start = starts.map(|started| started.last_transition_time.0).min();
     let written = run
         .resource_version()
@@ -342,40 +342,13 @@ fn order(run: &UpdateRun) -> impl Ord + use<> {
     )
 }
 
-fn clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
-    let stages = run
-        .status
-        .iter()
-        .flat_map(|status| status.stages_status.iter().flatten());
-    stages.flat_map(|stage| &stage.clusters)
-}
-
-fn conditions(cluster: &ClusterStatus) -> &[Condition] {
-    cluster.conditions.as_deref().unwrap_or_default()
-}
-
 fn has(cluster: &ClusterStatus, type_: RunCondition) -> bool {
-    is_true(conditions(cluster), type_.as_str())
-}
-
-fn index_used(run: &UpdateRun) -> Option<u64> {
-    run.status
-        .as_ref()?
-        .resource_snapshot_index_used
-        .as_ref()?
-        .parse()
-        .ok()
+    runs::is(&cluster.conditions, type_)
 }
 
 fn has_rolled_back(run: &UpdateRun) -> bool {
-    let conditions = run
-        .status
-        .as_ref()
-        .and_then(|status| status.conditions.as_deref());
-    is_true(
-        conditions.unwrap_or_default(),
-        RunCondition::RolledBack.as_str(),
-    )
+    let status = run.status.as_ref();
+    status.is_some_and(|status| runs::is(&status.conditions, RunCondition::RolledBack))
 }
 
 #[cfg(test)]

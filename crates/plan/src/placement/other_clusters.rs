@@ -12,6 +12,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
+use windlass_status::runs::stages;
 
 use super::bindings::is_selected;
 use super::picture::Picture;
@@ -68,11 +69,7 @@ impl OtherClusters {
         let bound = bound(picture);
         // A run treats a cluster that is missing in the picture as one that has left the fleet.
         let has_runs_clusters = picture.runs.iter().all(|open| {
-            let status = open.run.status.iter();
-            let mut stages = status.flat_map(|status| {
-                let stages = status.stages_status.iter().flatten();
-                stages.chain(&status.deletion_stage_status)
-            });
+            let mut stages = open.run.status.iter().flat_map(stages);
             let is_bound = |name: &String| bound.contains(name.as_str());
             is_initialized(&open.run)
                 && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))

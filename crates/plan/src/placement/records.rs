@@ -9,6 +9,7 @@ use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_rollout::run::{Exceptions, version_of};
 use windlass_status::freshness::lag;
+use windlass_status::runs::clusters;
 
 use super::bindings::selected;
 use super::picture::Picture;
@@ -128,12 +129,7 @@ fn still_runs_previous(binding: &Binding) -> bool {
 
 /// Adds the clusters that ran another version before a run than the one that it found in their bindings.
 pub(super) fn note_ran<'a>(picture: &'a Picture, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
-    let stages = run
-        .status
-        .iter()
-        .flat_map(|status| status.stages_status.iter().flatten());
-    let found: HashMap<&str, &ClusterVersion> = stages
-        .flat_map(|stage| &stage.clusters)
+    let found: HashMap<&str, &ClusterVersion> = clusters(run)
         .filter_map(|cluster| Some((cluster.cluster_name.as_str(), cluster.previous.as_ref()?)))
         .collect();
     for binding in picture

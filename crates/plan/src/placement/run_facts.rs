@@ -18,12 +18,11 @@ use windlass_rollout::run::{
     is_initialized,
 };
 use windlass_scheduler::Schedule;
-use windlass_status::conditions::is_true;
 use windlass_status::defaults::rollout_type;
-use windlass_status::freshness;
 use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Facts, Readiness, classify};
+use windlass_status::{freshness, runs};
 
 use super::bindings::{Digests, apply_strategy, selected, staying};
 use super::picture::Picture;
@@ -295,8 +294,7 @@ pub fn ended(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 /// Whether a status says that the run is initialized.
 #[must_use]
 pub fn is_initialized_by(status: &UpdateRunStatus) -> bool {
-    let list = status.conditions.as_deref().unwrap_or_default();
-    is_true(list, RunCondition::Initialized.as_str())
+    runs::is(&status.conditions, RunCondition::Initialized)
 }
 
 /// Until when the objects that a run refers to may still be created, as with one `kubectl apply` of all of them.

@@ -10,6 +10,7 @@ use windlass_api::labels;
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, Binding, Scope, UpdateRun};
 use windlass_rollout::run::{Ask, Init, RunPlan, holder, is_initialized, is_over, superseded};
+use windlass_status::runs::clusters_in;
 
 use super::bindings::BindingPlan;
 use super::open::OpenRun;
@@ -316,8 +317,7 @@ pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
     let mut runs = picture.runs.iter();
     let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
     let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
-    let stages = step.plan.status.stages_status.iter().flatten();
-    let clusters = stages.flat_map(|stage| &stage.clusters);
+    let clusters = clusters_in(&step.plan.status);
     let labels = overrides.relevant_labels(clusters.map(|cluster| &*cluster.cluster_name));
     pinned::on_run(&step.run, labels)
 }

@@ -9,8 +9,8 @@ use windlass_aggregator::{Mode, reachable};
 use windlass_api::conditions::RunCondition;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
-use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::rollout_type;
+use windlass_status::runs;
 
 use super::bindings::{Digests, behind, selected};
 use super::picture::Picture;
@@ -63,10 +63,9 @@ pub(super) fn blocked_in(
 }
 
 fn is_in_progress(cluster: &ClusterStatus) -> bool {
-    let conditions = cluster.conditions.as_deref().unwrap_or_default();
-    is_true(conditions, RunCondition::Started.as_str())
-        && !is_true(conditions, RunCondition::Skipped.as_str())
-        && find(conditions, RunCondition::Succeeded.as_str()).is_none()
+    runs::is(&cluster.conditions, RunCondition::Started)
+        && !runs::is(&cluster.conditions, RunCondition::Skipped)
+        && runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
 }
 
 fn of_bindings<'a>(

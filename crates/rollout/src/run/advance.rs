@@ -9,6 +9,7 @@ use windlass_api::names;
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
+use windlass_status::runs::clusters_in;
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::stage::fail_stage;
@@ -165,12 +166,7 @@ fn decide(
         snapshot: names::master_snapshot(&view.run.spec.placement_name, index),
         apply: status.applied_strategy.clone().unwrap_or_default(),
         stages: strategy.map_or(&[], |strategy| strategy.stages.as_slice()),
-        total: status
-            .stages_status
-            .iter()
-            .flatten()
-            .map(|stage| stage.clusters.len())
-            .sum(),
+        total: clusters_in(status).count(),
         may_begin: state == RunState::Run,
     };
     let verdict = if status.rollback_status.is_some() {
@@ -282,9 +278,7 @@ pub(super) fn end(stamp: Stamp, status: &mut UpdateRunStatus, how: Result<(), St
         }
         Err(message) => {
             back::break_off(stamp, status, &message);
-            let stages = status.stages_status.iter_mut().flatten();
-            let back = status.rollback_status.iter_mut().flatten();
-            for stage in stages.chain(&mut status.deletion_stage_status).chain(back) {
+            for stage in stamp::all_stages(status) {
                 if stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
                     && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none()
                 {
@@ -307,10 +301,7 @@ pub(super) fn end(stamp: Stamp, status: &mut UpdateRunStatus, how: Result<(), St
 
 /// The summary of a successful run.
 fn summary(status: &UpdateRunStatus) -> String {
-    let all = || {
-        let stages = status.stages_status.iter().flatten();
-        stages.flat_map(|stage| &stage.clusters)
-    };
+    let all = || clusters_in(status);
     let failed = all().filter(|cluster| walk::has_failed(cluster)).count();
     // A cluster that has lost its content again waits for the next run, and is counted there.
     let waits = status.joined_clusters.as_deref().unwrap_or_default();
@@ -402,9 +393,7 @@ fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
         let bare = pass.clusters.bare(cluster);
         bare.is_some_and(|binding| !moved.contains(binding.name))
     };
-    let stages = status.stages_status.iter().flatten();
-    let taking_part: BTreeSet<&str> = stages
-        .flat_map(|stage| &stage.clusters)
+    let taking_part: BTreeSet<&str> = clusters_in(status)
         .filter(|cluster| !is_skipped(cluster))
         .filter(|cluster| walk::is_open(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())

@@ -4,6 +4,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
+use windlass_status::runs::stages;
 
 use super::{is_initialized, is_over, stamp};
 
@@ -57,9 +58,7 @@ fn is_begun(run: &UpdateRun) -> bool {
     let Some(status) = &run.status else {
         return false;
     };
-    let stages = status.stages_status.iter().flatten();
-    let mut stages = stages.chain(&status.deletion_stage_status);
     let condition = stamp::find(&status.conditions, RunCondition::Progressing);
     condition.is_some_and(|condition| condition.reason != RunReason::UpdateRunStopped.as_str())
-        || stages.any(|stage| stage.start_time.is_some())
+        || stages(status).any(|stage| stage.start_time.is_some())
 }

@@ -13,6 +13,7 @@ use windlass_api::run::{
     ClusterStatus, FailureThreshold, OnExceeded, UpdateRunStatus, compressed_size,
 };
 use windlass_api::scoped::UpdateRun;
+use windlass_status::runs::stages;
 
 use super::stamp::{List, Stamp};
 use super::view::version_of;
@@ -62,8 +63,6 @@ pub fn may_be_compressed(
 
 /// The entries of all clusters after their update.
 fn at_the_end(status: &UpdateRunStatus, has: &BTreeMap<&str, &BindingSpec>) -> Vec<ClusterStatus> {
-    let stages = status.stages_status.iter().flatten();
-    let stages = stages.chain(&status.deletion_stage_status);
     let apply = status.applied_strategy.clone().unwrap_or_default();
     let conditions = finished();
     let updated = |cluster: &ClusterStatus| ClusterStatus {
@@ -73,7 +72,7 @@ fn at_the_end(status: &UpdateRunStatus, has: &BTreeMap<&str, &BindingSpec>) -> V
         conditions: conditions.clone(),
         ..cluster.clone()
     };
-    stages
+    stages(status)
         .flat_map(|stage| &stage.clusters)
         .map(updated)
         .collect()

@@ -3,8 +3,9 @@
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::run::UpdateRunStatus;
+use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_status::conditions::{self, NewCondition};
+pub use windlass_status::runs::{find, is};
 
 /// A list of conditions, as in the API.
 pub type List = Option<Vec<Condition>>;
@@ -46,9 +47,7 @@ impl Stamp {
             }
         };
         renew(&mut status.conditions);
-        let stages = status.stages_status.iter_mut().flatten();
-        let back = status.rollback_status.iter_mut().flatten();
-        for stage in stages.chain(&mut status.deletion_stage_status).chain(back) {
+        for stage in all_stages(status) {
             renew(&mut stage.conditions);
             for cluster in &mut stage.clusters {
                 renew(&mut cluster.conditions);
@@ -61,6 +60,13 @@ impl Stamp {
     }
 }
 
+/// All stages, including the deletion stage and those of a rollback.
+pub fn all_stages(status: &mut UpdateRunStatus) -> impl Iterator<Item = &mut StageStatus> {
+    let stages = status.stages_status.iter_mut().flatten();
+    let back = status.rollback_status.iter_mut().flatten();
+    stages.chain(&mut status.deletion_stage_status).chain(back)
+}
+
 /// Removes a condition.
 pub fn remove(list: &mut List, type_: RunCondition) {
     if let Some(list) = list {
@@ -68,19 +74,9 @@ pub fn remove(list: &mut List, type_: RunCondition) {
     }
 }
 
-/// The condition of a type.
-pub fn find(list: &List, type_: RunCondition) -> Option<&Condition> {
-    conditions::find(list.as_deref()?, type_.as_str())
-}
-
 /// The status of the condition of a type.
 pub fn status(list: &List, type_: RunCondition) -> Option<Status> {
     find(list, type_).map(conditions::status)
-}
-
-/// Whether the condition of a type is True.
-pub fn is(list: &List, type_: RunCondition) -> bool {
-    status(list, type_) == Some(Status::True)
 }
 
 /// When the condition of a type last changed its status.

@@ -1,0 +1,50 @@
+//! Reads the status of an update run.
+
+use windlass_api::Condition;
+use windlass_api::conditions::RunCondition;
+use windlass_api::run::{ClusterStatus, StageStatus, TaskStatus, UpdateRunStatus};
+use windlass_api::scoped::UpdateRun;
+
+use crate::conditions;
+
+/// The stages that update clusters, and then the deletion stage. The stages of a rollback are not included.
+pub fn stages(status: &UpdateRunStatus) -> impl Iterator<Item = &StageStatus> {
+    let stages = status.stages_status.iter().flatten();
+    stages.chain(&status.deletion_stage_status)
+}
+
+/// The clusters that a run updates, in order.
+pub fn clusters_in(status: &UpdateRunStatus) -> impl Iterator<Item = &ClusterStatus> {
+    let stages = status.stages_status.iter().flatten();
+    stages.flat_map(|stage| &stage.clusters)
+}
+
+/// Like [`clusters_in`], for the stored status of a run.
+pub fn clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
+    run.status.iter().flat_map(clusters_in)
+}
+
+/// The tasks before a stage, and then those after it.
+pub fn tasks(stage: &StageStatus) -> impl Iterator<Item = &TaskStatus> {
+    let before = stage.before_stage_task_status.iter().flatten();
+    before.chain(stage.after_stage_task_status.iter().flatten())
+}
+
+/// The index of the resource snapshot that an initialized run rolls out.
+#[must_use]
+pub fn index_used(run: &UpdateRun) -> Option<u64> {
+    let status = run.status.as_ref()?;
+    status.resource_snapshot_index_used.as_ref()?.parse().ok()
+}
+
+/// A condition of a run, stage, cluster or task.
+#[must_use]
+pub fn find(list: &Option<Vec<Condition>>, type_: RunCondition) -> Option<&Condition> {
+    conditions::find(list.as_deref()?, type_.as_str())
+}
+
+/// Whether a condition of a run, stage, cluster or task is True.
+#[must_use]
+pub fn is(list: &Option<Vec<Condition>>, type_: RunCondition) -> bool {
+    conditions::is_true(list.as_deref().unwrap_or_default(), type_.as_str())
+}
