@@ -1,8 +1,7 @@
 //! Changes of the apply strategy that need no rollout.
 
-use windlass_api::placement::{
-    ApplyStrategy, ApplyStrategyType, ComparisonOption, WhenToApply, WhenToTakeOver,
-};
+use windlass_api::placement::{ApplyStrategy, ApplyStrategyType, WhenToTakeOver};
+use windlass_status::defaults::EffectiveApply;
 
 /// Whether a change of the apply strategy can't affect any object on a member.
 ///
@@ -18,55 +17,23 @@ use windlass_api::placement::{
 /// | `whenToTakeOver` | it becomes Never: objects that the placement already owns stay |
 #[must_use]
 pub fn touches_no_object(old: Option<&ApplyStrategy>, new: Option<&ApplyStrategy>) -> bool {
-    let (old, new) = (Settings::of(old), Settings::of(new));
-    let same_force = old.force == new.force || old.kind != ApplyStrategyType::ServerSideApply;
-    let same_comparison = old.comparison == new.comparison || !old.compares() && !new.compares();
-    let same_takeover = old.takeover == new.takeover || new.takeover == WhenToTakeOver::Never;
-    old.kind == new.kind
-        && old.apply == new.apply
-        && old.co_ownership == new.co_ownership
+    let (old, new) = (EffectiveApply::of(old), EffectiveApply::of(new));
+    let same_force = old.force_conflicts == new.force_conflicts
+        || old.type_ != ApplyStrategyType::ServerSideApply;
+    let same_comparison = old.comparison == new.comparison || !compares(old) && !compares(new);
+    let same_takeover = old.when_to_take_over == new.when_to_take_over
+        || new.when_to_take_over == WhenToTakeOver::Never;
+    old.type_ == new.type_
+        && old.when_to_apply == new.when_to_apply
+        && old.allow_co_ownership == new.allow_co_ownership
         && same_force
         && same_comparison
         && same_takeover
 }
 
-/// An apply strategy with its defaults filled in.
-struct Settings {
-    kind: ApplyStrategyType,
-    apply: WhenToApply,
-    comparison: ComparisonOption,
-    takeover: WhenToTakeOver,
-    co_ownership: bool,
-    force: bool,
-}
-
-impl Settings {
-    fn of(strategy: Option<&ApplyStrategy>) -> Self {
-        Settings {
-            kind: strategy
-                .and_then(|s| s.type_)
-                .unwrap_or(ApplyStrategyType::ClientSideApply),
-            apply: strategy
-                .and_then(|s| s.when_to_apply)
-                .unwrap_or(WhenToApply::Always),
-            comparison: strategy
-                .and_then(|s| s.comparison_option)
-                .unwrap_or(ComparisonOption::PartialComparison),
-            takeover: strategy
-                .and_then(|s| s.when_to_take_over)
-                .unwrap_or(WhenToTakeOver::Always),
-            co_ownership: strategy.and_then(|s| s.allow_co_ownership).unwrap_or(false),
-            force: strategy
-                .and_then(|s| s.server_side_apply_config.as_ref())
-                .and_then(|c| c.force_conflicts)
-                .unwrap_or(false),
-        }
-    }
-
-    /// Whether objects are compared anywhere, completely or partially.
-    fn compares(&self) -> bool {
-        self.kind == ApplyStrategyType::ReportDiff
-            || self.apply == WhenToApply::IfNotDrifted
-            || self.takeover == WhenToTakeOver::IfNoDiff
-    }
+/// Whether objects on the member are compared with their manifests.
+fn compares(apply: EffectiveApply) -> bool {
+    apply.reports_diff()
+        || apply.keeps_drift()
+        || apply.when_to_take_over == WhenToTakeOver::IfNoDiff
 }

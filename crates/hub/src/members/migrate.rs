@@ -30,7 +30,6 @@ use kube::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_api::{ObjectKey, labels, names};
@@ -41,6 +40,7 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names as works;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
+use windlass_status::defaults::EffectiveApply;
 
 use super::Members;
 use super::leave::{After, Revoked, rights_stay};
@@ -469,8 +469,7 @@ fn holds_push(joined: Option<bool>, left: Option<&str>, problem: Option<&str>) -
 }
 
 fn reports_diff(binding: &Binding) -> bool {
-    let strategy = binding.spec.apply_strategy.as_ref();
-    strategy.and_then(|strategy| strategy.type_) == Some(ApplyStrategyType::ReportDiff)
+    EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }
 
 /// Whether the agent has reported on the current version of a Work.

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
+use windlass_aggregator::Mode;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::placement::ApplyStrategyType;
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 use windlass_plan::placement::bindings::is_selected;
@@ -45,23 +45,13 @@ impl Summary {
         let wanted = &binding.spec.resource_snapshot_name;
         let snapshot = stated.and_then(|stated| stated.observed_resource_snapshot_name.as_ref());
         // If nothing is applied, the status names the snapshot that the cluster ran before.
-        let is_applied = find(conditions, Stage::Applied.as_str())
-            .is_some_and(|applied| status(applied) == Status::True);
+        let is_applied = is_true(conditions, Stage::Applied.as_str());
         // Each report has the generation that it is about, even if the digest is the same.
         let is_present = conditions
             .iter()
             .any(|condition| condition.observed_generation >= generation)
             && (!is_applied || snapshot.is_none_or(|snapshot| snapshot == wanted));
-        let reports_only = binding
-            .spec
-            .apply_strategy
-            .as_ref()
-            .is_some_and(|strategy| strategy.type_ == Some(ApplyStrategyType::ReportDiff));
-        let stages: &[Stage] = if reports_only {
-            &Stage::REPORT_DIFF
-        } else {
-            &Stage::APPLY
-        };
+        let stages = Mode::of(binding.spec.apply_strategy.as_ref()).chain();
         let stage_state = |stage: &Stage| {
             let known = find(conditions, stage.as_str()).filter(|_| is_present);
             (*stage, known.map_or(Status::Unknown, status))

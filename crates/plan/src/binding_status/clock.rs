@@ -1,10 +1,10 @@
 //! A binding's clock: when a delivery started, and whether it has taken too long.
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_aggregator::Mode;
 use windlass_api::binding::BindingStatus;
-use windlass_api::conditions::Stage;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_status::defaults::{EffectiveApply, timeout};
+use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
 use windlass_status::processing::{
@@ -76,16 +76,11 @@ impl Terms {
 
     /// Puts the clock into a status that is otherwise complete.
     fn time(&self, binding: &Binding, digest: Option<Digest>, status: &mut BindingStatus) -> Wake {
-        let apply = EffectiveApply::of(binding.spec.apply_strategy.as_ref());
         let none = BindingStatus::default();
         let facts = Facts {
             previous: binding.status.as_ref().unwrap_or(&none),
             digest,
-            chain: if apply.reports_diff() {
-                &Stage::REPORT_DIFF
-            } else {
-                &Stage::APPLY
-            },
+            chain: Mode::of(binding.spec.apply_strategy.as_ref()).chain(),
             timeout: self.timeout,
             contact: self.contact,
             generation: binding.metadata.generation,
@@ -152,6 +147,7 @@ pub fn is_under_way(binding: &Binding) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use windlass_api::conditions::Stage;
     use windlass_api::conditions::{BindingReason, Status};
     use windlass_status::conditions::find;
 
