@@ -9,7 +9,7 @@ use windlass_api::names;
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
-use windlass_status::runs::clusters_in;
+use windlass_status::runs::{clusters_in, index_used};
 
 use super::pass::{NAMED, Pass, Verdict};
 use super::stage::fail_stage;
@@ -45,22 +45,15 @@ pub fn is_over(run: &UpdateRun) -> bool {
 /// The status of a run that ends now, for that reason.
 #[must_use]
 pub fn fail(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
-    let stamp = Stamp {
-        generation: run.metadata.generation,
-        now,
-    };
     let mut status = run.status.clone().unwrap_or_default();
-    end(stamp, &mut status, Err(why.to_owned()));
+    end(Stamp::of(run, now), &mut status, Err(why.to_owned()));
     status
 }
 
 /// The status of a run that can't continue yet, for a reason in its placement.
 #[must_use]
 pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
-    let stamp = Stamp {
-        generation: run.metadata.generation,
-        now,
-    };
+    let stamp = Stamp::of(run, now);
     let mut status = run.status.clone().unwrap_or_default();
     let (type_, how, reason) = if !is_initialized(run) {
         let reason = RunReason::UpdateRunInitializing;
@@ -105,10 +98,7 @@ pub fn advance_with(view: &RunView<'_>, exceptions: &Exceptions<'_>, now: Timest
     if !is_initialized(view.run) || is_over(view.run) {
         return plan;
     }
-    let stamp = Stamp {
-        generation: view.run.metadata.generation,
-        now,
-    };
+    let stamp = Stamp::of(view.run, now);
     let mut status = std::mem::take(&mut plan.status);
     stamp.renew(&mut status);
     decide((view, exceptions), stamp, &mut status, &mut plan);
@@ -127,13 +117,8 @@ fn decide(
             "Update run {by} has taken over placement {}",
             view.run.spec.placement_name
         );
-        stamp.set(
-            &mut status.conditions,
-            RunCondition::Superseded,
-            Status::True,
-            RunReason::UpdateRunSuperseded,
-            &message,
-        );
+        let (list, reason) = (&mut status.conditions, RunReason::UpdateRunSuperseded);
+        stamp.set_true(list, RunCondition::Superseded, reason, &message);
         return end(stamp, status, Err(message));
     }
     if let Some(why) = view.unfit {
@@ -154,8 +139,7 @@ fn decide(
     }
     let strategy = view.run.status.as_ref();
     let strategy = strategy.and_then(|status| status.strategy_snapshot.as_ref());
-    let index = status.resource_snapshot_index_used.as_deref();
-    let Some(index) = index.and_then(|index| index.parse().ok()) else {
+    let Some(index) = index_used(view.run) else {
         let message = "status.resourceSnapshotIndexUsed is not a number; start another run";
         return end(stamp, status, Err(message.to_owned()));
     };

@@ -86,33 +86,15 @@ impl Init {
 /// The status of a run that can't be initialized, for that reason.
 #[must_use]
 pub fn refuse(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
-    let mut status = run.status.clone().unwrap_or_default();
     let reason = RunReason::UpdateRunInitializedFailed;
-    set_initialized(&mut status, run, (Status::False, reason, why), now);
-    status
+    with_initialized(run, (Status::False, reason, why), now)
 }
 
 /// The status of a run that must wait before it can be initialized, for that reason.
 #[must_use]
 pub fn wait(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
-    let mut status = run.status.clone().unwrap_or_default();
-    let condition = (Status::Unknown, RunReason::UpdateRunInitializing, why);
-    set_initialized(&mut status, run, condition, now);
-    status
-}
-
-fn set_initialized(
-    status: &mut UpdateRunStatus,
-    run: &UpdateRun,
-    (how, reason, message): (Status, RunReason, &str),
-    now: Timestamp,
-) {
-    let stamp = Stamp {
-        generation: run.metadata.generation,
-        now,
-    };
-    let list = &mut status.conditions;
-    stamp.set(list, RunCondition::Initialized, how, reason, message);
+    let reason = RunReason::UpdateRunInitializing;
+    with_initialized(run, (Status::Unknown, reason, why), now)
 }
 
 /// Initializes a run. If its author must fix something, the run fails, as in KubeFleet. If something will exist in a
@@ -125,13 +107,9 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
     if let Some(waits) = view.waits {
         return Init::Waits(Box::new(wait(view.run, waits, now)));
     }
-    let mut status = view.run.status.clone().unwrap_or_default();
     match begun(view) {
         Err(why) => Init::Status(Box::new(refuse(view.run, &why, now))),
-        Ok(begun) => {
-            let conditions = status.conditions.take();
-            status = begun;
-            status.conditions = conditions;
+        Ok(status) => {
             let clusters = status.policy_observed_cluster_count.unwrap_or_default();
             // The message stays after the start, so it must remain true.
             let start = match view.run.spec.state.unwrap_or_default() {
@@ -141,17 +119,29 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             let message = format!(
                 "{} in {}{start}",
                 text::count(clusters, "cluster"),
-                text::count(stages_of(&status), "stage")
+                text::count(status.stages_status.iter().flatten().count(), "stage")
             );
             let reason = RunReason::UpdateRunInitializedSuccessfully;
-            set_initialized(&mut status, view.run, (Status::True, reason, &message), now);
-            Init::Status(Box::new(status))
+            let UpdateRunStatus { conditions, .. } =
+                with_initialized(view.run, (Status::True, reason, &message), now);
+            Init::Status(Box::new(UpdateRunStatus {
+                conditions,
+                ..status
+            }))
         }
     }
 }
 
-fn stages_of(status: &UpdateRunStatus) -> usize {
-    status.stages_status.as_ref().map_or(0, Vec::len)
+/// The stored status of a run with a new condition Initialized.
+fn with_initialized(
+    run: &UpdateRun,
+    (how, reason, message): (Status, RunReason, &str),
+    now: Timestamp,
+) -> UpdateRunStatus {
+    let mut status = run.status.clone().unwrap_or_default();
+    let list = &mut status.conditions;
+    Stamp::of(run, now).set(list, RunCondition::Initialized, how, reason, message);
+    status
 }
 
 fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {

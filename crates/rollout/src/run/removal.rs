@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
 use super::pass::{Pass, Verdict};
 use super::stage::{finish, mark_stopped, under_way};
-use super::stamp::{self, Stamp};
+use super::stamp;
 use super::view::{RunBinding, RunPlan};
-use super::walk::{Found, is_open, is_started, note_time};
+use super::walk::{Found, is_open, is_started, note_time, start};
 
 /// The next step of that stage. If the run is stopped before the stage begins, the stop is complete at once.
 pub fn step(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Verdict {
@@ -58,7 +58,9 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             let message =
                 "The placement no longer selects the cluster, but protection keeps its resources";
             let reason = RunReason::ClusterNotSelected;
-            set(pass.stamp, cluster, RunCondition::Skipped, reason, message);
+            let list = &mut cluster.conditions;
+            pass.stamp
+                .set_true(list, RunCondition::Skipped, reason, message);
             continue;
         }
         let Some(bindings) = doomed.get(cluster.cluster_name.as_str()) else {
@@ -71,8 +73,7 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             if !pass.may_begin && !goes_anyway {
                 continue;
             }
-            let reason = RunReason::ClusterUpdatingStarted;
-            set(pass.stamp, cluster, RunCondition::Started, reason, "");
+            start(pass.stamp, cluster);
             let now = windlass_status::conditions::time(pass.stamp.now);
             stage.start_time.get_or_insert(now);
         }
@@ -103,16 +104,6 @@ fn close(pass: &Pass<'_>, cluster: &mut ClusterStatus) {
         let reason = RunReason::ClusterUpdatingSucceeded;
         (RunCondition::Succeeded, reason, "")
     };
-    set(pass.stamp, cluster, type_, reason, message);
-}
-
-fn set(
-    stamp: Stamp,
-    cluster: &mut ClusterStatus,
-    type_: RunCondition,
-    reason: RunReason,
-    message: &str,
-) {
-    let list = &mut cluster.conditions;
-    stamp.set(list, type_, Status::True, reason, message);
+    pass.stamp
+        .set_true(&mut cluster.conditions, type_, reason, message);
 }

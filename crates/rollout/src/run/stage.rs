@@ -192,13 +192,8 @@ pub(super) fn limit_of(config: &StageConfig, total: usize) -> Option<usize> {
 
 fn wait(stamp: Stamp, stage: &mut StageStatus, for_what: Vec<String>) -> Verdict {
     let message = format!("Waiting {}", for_what.join(" and "));
-    progress(
-        stamp,
-        stage,
-        Status::False,
-        RunReason::StageUpdatingWaiting,
-        message,
-    );
+    let reason = RunReason::StageUpdatingWaiting;
+    progress(stamp, stage, Status::False, reason, message);
     Verdict::Waiting {
         stage: stage.stage_name.clone(),
         for_what,
@@ -210,13 +205,8 @@ pub(super) fn mark_stopped(stamp: Stamp, stage: &mut StageStatus) -> Verdict {
     if stage.start_time.is_some()
         || stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
     {
-        progress(
-            stamp,
-            stage,
-            Status::False,
-            RunReason::StageUpdatingStopped,
-            "The run is stopped",
-        );
+        let reason = RunReason::StageUpdatingStopped;
+        progress(stamp, stage, Status::False, reason, "The run is stopped");
     }
     Verdict::Stopped(stage.stage_name.clone())
 }
@@ -233,13 +223,8 @@ fn progress(
     reason: RunReason,
     message: impl Into<String>,
 ) {
-    stamp.set(
-        &mut stage.conditions,
-        RunCondition::Progressing,
-        status,
-        reason,
-        message,
-    );
+    let list = &mut stage.conditions;
+    stamp.set(list, RunCondition::Progressing, status, reason, message);
 }
 
 /// A stage that has finished.
@@ -249,24 +234,13 @@ pub(super) fn finish(stamp: Stamp, stage: &mut StageStatus, reason: RunReason, m
 
 /// A stage that has failed.
 pub(super) fn fail_stage(stamp: Stamp, stage: &mut StageStatus, message: &str) {
-    close(
-        stamp,
-        stage,
-        Status::False,
-        RunReason::StageUpdatingFailed,
-        message,
-    );
+    let reason = RunReason::StageUpdatingFailed;
+    close(stamp, stage, Status::False, reason, message);
 }
 
 fn close(stamp: Stamp, stage: &mut StageStatus, how: Status, reason: RunReason, message: &str) {
+    progress(stamp, stage, Status::False, reason, message);
     let list = &mut stage.conditions;
-    stamp.set(
-        list,
-        RunCondition::Progressing,
-        Status::False,
-        reason,
-        message,
-    );
     stamp.set(list, RunCondition::Succeeded, how, reason, message);
     stage
         .end_time

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
+use windlass_api::scoped::UpdateRun;
 use windlass_status::conditions::{self, NewCondition};
 pub use windlass_status::runs::{find, is};
 
@@ -20,6 +21,16 @@ pub struct Stamp {
 }
 
 impl Stamp {
+    pub fn of(run: &UpdateRun, now: Timestamp) -> Self {
+        let generation = run.metadata.generation;
+        Self { generation, now }
+    }
+
+    /// Sets a condition to True.
+    pub fn set_true(self, list: &mut List, type_: RunCondition, reason: RunReason, message: &str) {
+        self.set(list, type_, Status::True, reason, message);
+    }
+
     /// Sets a condition.
     pub fn set(
         self,

@@ -235,13 +235,8 @@ fn follow(
         found.unfinished += 1;
         found.under_way += 1;
         in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
-        return note_time(
-            walk.stamp,
-            cluster,
-            "its binding has not been written yet",
-            plan,
-            found,
-        );
+        let why = "its binding has not been written yet";
+        return note_time(walk.stamp, cluster, why, plan, found);
     }
     if binding.unheard {
         found.unfinished += 1;
@@ -325,7 +320,7 @@ fn begin_with(
     let has = is_bound_to(binding.spec, way.version(cluster)) && !walk.is_relabelled(cluster);
     let now = walk.stamp.now;
     if has && walk.may_begin && judge(binding, None, now, now) == Judgement::Done {
-        start(walk, cluster);
+        start(walk.stamp, cluster);
         return succeed(walk, cluster);
     }
     if !walk.is_forward && binding.readiness == Readiness::Unreachable {
@@ -346,7 +341,7 @@ fn begin_with(
         // It has already failed with that version, and may not report again.
         plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
     }
-    start(walk, cluster);
+    start(walk.stamp, cluster);
     in_reach(walk, cluster, out_of_reach(binding));
     found.unfinished += 1;
     found.under_way += 1;
@@ -406,25 +401,16 @@ pub fn finished_at(cluster: &ClusterStatus) -> Option<Timestamp> {
         .max(stamp::since(&cluster.conditions, RunCondition::Skipped))
 }
 
-fn start(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
-    walk.stamp.set(
-        &mut cluster.conditions,
-        RunCondition::Started,
-        Status::True,
-        RunReason::ClusterUpdatingStarted,
-        "",
-    );
+pub fn start(stamp: Stamp, cluster: &mut ClusterStatus) {
+    let reason = RunReason::ClusterUpdatingStarted;
+    stamp.set_true(&mut cluster.conditions, RunCondition::Started, reason, "");
 }
 
 fn succeed(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
-    stamp::remove(&mut cluster.conditions, RunCondition::InReach);
-    walk.stamp.set(
-        &mut cluster.conditions,
-        RunCondition::Succeeded,
-        Status::True,
-        RunReason::ClusterUpdatingSucceeded,
-        "",
-    );
+    let (list, reason) = (&mut cluster.conditions, RunReason::ClusterUpdatingSucceeded);
+    stamp::remove(list, RunCondition::InReach);
+    walk.stamp
+        .set_true(list, RunCondition::Succeeded, reason, "");
 }
 
 fn fail(walk: &Walk<'_>, cluster: &mut ClusterStatus, why: &str) {
@@ -440,14 +426,10 @@ fn fail(walk: &Walk<'_>, cluster: &mut ClusterStatus, why: &str) {
 
 /// Skips a cluster.
 fn skip(walk: &Walk<'_>, cluster: &mut ClusterStatus, reason: RunReason, message: &str) {
-    stamp::remove(&mut cluster.conditions, RunCondition::InReach);
-    walk.stamp.set(
-        &mut cluster.conditions,
-        RunCondition::Skipped,
-        Status::True,
-        reason,
-        message,
-    );
+    let list = &mut cluster.conditions;
+    stamp::remove(list, RunCondition::InReach);
+    walk.stamp
+        .set_true(list, RunCondition::Skipped, reason, message);
 }
 
 /// Removes the middle of a text, so that it has at most that many bytes in JSON.
