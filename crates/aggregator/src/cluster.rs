@@ -90,7 +90,9 @@ pub fn selected<'a>(
         conditions: Vec::with_capacity(1 + view.mode.chain().len()),
         statuses: [None; 6],
     };
-    builder.scheduled(Status::True, Reason::Scheduled, decision);
+    let (reason, message) = (Reason::Scheduled.as_str(), decision.reason.clone());
+    let scheduled = builder.build(SCHEDULED, Status::True, reason, message);
+    builder.conditions.push(scheduled);
     let binding = view.bindings.get(name).filter(|found| found.is_live());
     let target = target(view, binding);
     // KubeFleet's hub reports only the latest version.
@@ -215,29 +217,28 @@ struct Builder<'p> {
 }
 
 impl Builder<'_> {
-    fn scheduled(&mut self, status: Status, reason: Reason, decision: &ClusterDecision) {
+    fn build(&self, type_: &str, status: Status, reason: &str, message: String) -> Condition {
         let new = NewCondition {
-            type_: SCHEDULED,
+            type_,
             status,
-            reason: reason.as_str(),
-            message: decision.reason.clone(),
+            reason,
+            message,
             observed_generation: Some(self.generation),
         };
-        self.conditions.push(new.build(self.previous, self.now));
+        new.build(self.previous, self.now)
+    }
+
+    /// Adds the condition of a stage that is not copied from the binding.
+    fn add(&mut self, stage: Stage, status: Status, message: String) {
+        let reason = words::reason(stage, status).as_str();
+        let condition = self.build(stage.as_str(), status, reason, message);
+        self.conditions.push(condition);
+        self.statuses[stage as usize] = Some(status);
     }
 
     fn not_started(&mut self) {
-        let (stage, status) = (Stage::RolloutStarted, Status::False);
-        let new = NewCondition {
-            type_: stage.as_str(),
-            status,
-            reason: words::reason(stage, status).as_str(),
-            message: "The rollout of the latest version has not started on the cluster yet"
-                .to_owned(),
-            observed_generation: Some(self.generation),
-        };
-        self.conditions.push(new.build(self.previous, self.now));
-        self.statuses[stage as usize] = Some(status);
+        let message = "The rollout of the latest version has not started on the cluster yet";
+        self.add(Stage::RolloutStarted, Status::False, message.to_owned());
     }
 
     fn awaits_change(&mut self) {
@@ -247,28 +248,13 @@ impl Builder<'_> {
         };
         if let Some(at) = self.conditions.iter().position(is_started) {
             self.conditions[at].message += AWAITS_CHANGE;
-            let pending = NewCondition {
-                type_: CHANGE_PENDING,
-                status: Status::True,
-                reason: CHANGE_PENDING,
-                message: String::new(),
-                observed_generation: Some(self.generation),
-            };
-            self.conditions
-                .insert(at + 1, pending.build(self.previous, self.now));
+            let pending = self.build(CHANGE_PENDING, Status::True, CHANGE_PENDING, String::new());
+            self.conditions.insert(at + 1, pending);
         }
     }
 
     fn unknown(&mut self, stage: Stage, gap: Gap) {
-        let new = NewCondition {
-            type_: stage.as_str(),
-            status: Status::Unknown,
-            reason: words::reason(stage, Status::Unknown).as_str(),
-            message: gap.message(stage),
-            observed_generation: Some(self.generation),
-        };
-        self.conditions.push(new.build(self.previous, self.now));
-        self.statuses[stage as usize] = Some(Status::Unknown);
+        self.add(stage, Status::Unknown, gap.message(stage));
     }
 
     fn copy(&mut self, view: &BindingView<'_>, chain: &[Stage]) {

@@ -18,6 +18,17 @@ pub struct Verdict {
     pub message: String,
 }
 
+impl Verdict {
+    fn of(stage: Stage, status: Status, clusters: &str) -> Self {
+        Self {
+            stage,
+            status,
+            reason: words::reason(stage, status),
+            message: words::message(stage, status, clusters),
+        }
+    }
+}
+
 /// The result for all clusters.
 pub struct Rollup<'a> {
     /// Index that the conditions are about.
@@ -133,12 +144,7 @@ fn chain<'a>(
             .find(|(_, names)| !names.is_empty());
         match stopped {
             Some((status, names)) => {
-                verdicts.push(Verdict {
-                    stage: *stage,
-                    status,
-                    reason: words::reason(*stage, status),
-                    message: words::message(*stage, status, &words::clusters(&names)),
-                });
+                verdicts.push(Verdict::of(*stage, status, &words::clusters(&names)));
                 return verdicts;
             }
             None => verdicts.push(holds(*stage, clusters)),
@@ -148,27 +154,15 @@ fn chain<'a>(
 }
 
 fn holds(stage: Stage, clusters: &[Cluster<'_>]) -> Verdict {
-    let plain = stage == Stage::Overridden && !clusters.iter().any(Cluster::is_overridden);
-    let (reason, message) = if plain {
-        (
-            Reason::NoOverrideSpecified,
-            match clusters.len() {
-                1 => "No overrides apply to the cluster".to_owned(),
-                number => format!("No overrides apply to any of {}", words::count(number)),
-            },
-        )
-    } else {
-        (
-            words::reason(stage, Status::True),
-            words::message(stage, Status::True, &words::all(clusters.len())),
-        )
-    };
-    Verdict {
-        stage,
-        status: Status::True,
-        reason,
-        message,
+    let mut verdict = Verdict::of(stage, Status::True, &words::all(clusters.len()));
+    if stage == Stage::Overridden && !clusters.iter().any(Cluster::is_overridden) {
+        verdict.reason = Reason::NoOverrideSpecified;
+        verdict.message = match clusters.len() {
+            1 => "No overrides apply to the cluster".to_owned(),
+            number => format!("No overrides apply to any of {}", words::count(number)),
+        };
     }
+    verdict
 }
 
 /// The conditions if clusters observe different indexes, or none.

@@ -29,11 +29,15 @@ impl Listed {
             .find_map(|(list, has)| has.then_some(list))
     }
 
-    const fn word(self) -> &'static str {
+    /// The message that replaces the list in a minimal entry, and what it means.
+    const fn words(self) -> (&'static str, &'static str) {
         match self {
-            Self::Diffed => "Differs",
-            Self::Drifted => "Drifted",
-            Self::Leftovers => "Leftovers",
+            Self::Diffed => ("Differs", "objects differ; the binding lists them"),
+            Self::Drifted => ("Drifted", "objects have drifted; the binding lists them"),
+            Self::Leftovers => (
+                "Leftovers",
+                "objects are not deleted yet; the binding lists them",
+            ),
         }
     }
 }
@@ -44,21 +48,10 @@ pub fn unlisted_objects(entry: &Entry) -> Option<&'static str> {
     let [only] = entry.conditions.as_deref()? else {
         return None;
     };
-    let texts = [
-        (Listed::Diffed, "objects differ; the binding lists them"),
-        (
-            Listed::Drifted,
-            "objects have drifted; the binding lists them",
-        ),
-        (
-            Listed::Leftovers,
-            "objects are not deleted yet; the binding lists them",
-        ),
-    ];
-    let found = texts
-        .into_iter()
-        .find(|(list, _)| list.word() == only.message);
-    found.map(|(_, text)| text)
+    let mut all = [Listed::Diffed, Listed::Drifted, Listed::Leftovers]
+        .map(Listed::words)
+        .into_iter();
+    all.find_map(|(word, text)| (word == only.message).then_some(text))
 }
 
 /// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
@@ -99,7 +92,9 @@ pub fn minimal(entry: &Entry) -> Entry {
         reason: kept.reason.clone(),
         message: match is_change_pending(entry) {
             true => CHANGE_PENDING.to_owned(),
-            false => Listed::of(entry).map_or("", Listed::word).to_owned(),
+            false => Listed::of(entry)
+                .map_or("", |list| list.words().0)
+                .to_owned(),
         },
         observed_generation: kept.observed_generation,
         last_transition_time: kept.last_transition_time.clone(),
