@@ -14,7 +14,7 @@ use windlass_api::Condition;
 use windlass_api::conditions::Status;
 
 use crate::conditions::{find, status};
-use crate::transitions::Transition;
+use crate::transitions::{Transition, to_event};
 
 /// The events after a change of a repository.
 #[must_use]
@@ -47,7 +47,9 @@ pub fn of_addon(
             .is_some_and(|was| status(was) == status(condition) && was.reason == condition.reason);
         let is_good = status(condition) == Status::True;
         if (!same && status(condition) != Status::Unknown) || (is_good && old.1 != new.1) {
-            events.push(to_event(condition, !is_good, "Render", new.1));
+            let mut event = to_event(condition, !is_good, "Render");
+            event.index = new.1.unwrap_or_default().to_owned();
+            events.push(event);
         }
     }
     let ready = turned(old.0, new.0, "Ready", "Place", false);
@@ -78,7 +80,7 @@ fn turned(
         Status::True if quiet => was == Some(Status::False),
         Status::True => was != Some(Status::True),
     };
-    is_new.then(|| to_event(condition, is == Status::False, action, None))
+    is_new.then(|| to_event(condition, is == Status::False, action))
 }
 
 fn stalled(
@@ -92,23 +94,7 @@ fn stalled(
     let reported = reported
         .iter()
         .any(|event| event.reason == condition.reason);
-    (!same && !reported).then(|| to_event(condition, true, action, None))
-}
-
-fn to_event(
-    condition: &Condition,
-    is_warning: bool,
-    action: &'static str,
-    about: Option<&str>,
-) -> Transition {
-    Transition {
-        is_warning,
-        reason: condition.reason.clone(),
-        action,
-        note: condition.message.clone(),
-        cluster: None,
-        index: about.unwrap_or_default().to_owned(),
-    }
+    (!same && !reported).then(|| to_event(condition, true, action))
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 
 use crate::conditions::status;
 use crate::runs::{find, stages, tasks};
-use crate::transitions::{NAMED, Transition};
+use crate::transitions::{NAMED, Transition, to_event};
 
 /// Maximum number of clusters with their own event for one change. The run's message only counts the others.
 const CLUSTERS: usize = NAMED;
@@ -53,7 +53,6 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
             condition,
             status(condition) == Status::False,
             "Initialize",
-            None,
         ));
     }
     if let Some(condition) = find(after, RunCondition::Progressing)
@@ -61,7 +60,7 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
         && find(after, RunCondition::Succeeded).is_none()
     {
         let is_stuck = condition.reason == RunReason::UpdateRunStuck.as_str();
-        events.push(to_event(condition, is_stuck, "Update", None));
+        events.push(to_event(condition, is_stuck, "Update"));
     }
     for (type_, action) in [
         (RunCondition::Superseded, "Update"),
@@ -70,7 +69,7 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
     ] {
         if let Some(condition) = changed(before, after, type_) {
             let is_good = status(condition) == Status::True && type_ != RunCondition::Superseded;
-            events.push(to_event(condition, !is_good, action, None));
+            events.push(to_event(condition, !is_good, action));
         }
     }
     events
@@ -82,12 +81,7 @@ fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
     let old = old.copied().unwrap_or(&empty);
     let mut events = Vec::new();
     if let Some(condition) = changed(&old.conditions, &stage.conditions, RunCondition::Succeeded) {
-        let mut event = to_event(
-            condition,
-            status(condition) == Status::False,
-            "Update",
-            None,
-        );
+        let mut event = to_event(condition, status(condition) == Status::False, "Update");
         event.note = match event.note.is_empty() {
             true => format!("Stage {} has finished", stage.stage_name),
             false => format!("Stage {}: {}", stage.stage_name, event.note),
@@ -98,7 +92,7 @@ fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
         let was = tasks(old).nth(at).and_then(|task| task.conditions.clone());
         let approved = RunCondition::ApprovalRequestApproved;
         if let Some(condition) = changed(&was, &task.conditions, approved) {
-            let mut event = to_event(condition, false, "Approve", None);
+            let mut event = to_event(condition, false, "Approve");
             event.note = format!("Stage {}: {}", stage.stage_name, event.note);
             events.push(event);
         }
@@ -122,7 +116,9 @@ fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
             .filter(|condition| status(condition) == Status::False);
         let skipped = changed(was, &cluster.conditions, RunCondition::Skipped);
         if let Some(condition) = failed.or(skipped) {
-            events.push(to_event(condition, failed.is_some(), "Update", Some(name)));
+            let mut event = to_event(condition, failed.is_some(), "Update");
+            event.cluster = Some(name.to_owned());
+            events.push(event);
         }
     }
     events.truncate(CLUSTERS);
@@ -138,20 +134,4 @@ fn changed<'a>(
     let now = find(after, type_)?;
     let was = find(before, type_).map(status);
     (was != Some(status(now))).then_some(now)
-}
-
-fn to_event(
-    condition: &Condition,
-    is_warning: bool,
-    action: &'static str,
-    cluster: Option<&str>,
-) -> Transition {
-    Transition {
-        is_warning,
-        reason: condition.reason.clone(),
-        action,
-        note: condition.message.clone(),
-        cluster: cluster.map(str::to_owned),
-        index: String::new(),
-    }
 }

@@ -77,6 +77,42 @@ pub struct Transition {
     pub index: String,
 }
 
+impl Transition {
+    /// A normal event without a cluster or an index.
+    #[must_use]
+    pub fn normal(reason: &str, action: &'static str, note: String) -> Self {
+        Self {
+            is_warning: false,
+            reason: reason.to_owned(),
+            action,
+            note,
+            cluster: None,
+            index: String::new(),
+        }
+    }
+
+    /// A warning without a cluster or an index.
+    #[must_use]
+    pub fn warning(reason: &str, action: &'static str, note: String) -> Self {
+        Self {
+            is_warning: true,
+            ..Self::normal(reason, action, note)
+        }
+    }
+}
+
+/// The event with the reason and message of a condition.
+pub(crate) fn to_event(
+    condition: &Condition,
+    is_warning: bool,
+    action: &'static str,
+) -> Transition {
+    Transition {
+        is_warning,
+        ..Transition::normal(&condition.reason, action, condition.message.clone())
+    }
+}
+
 /// The events after a change of a placement. Without an old status, all current states are new.
 #[must_use]
 pub fn of_placement(
@@ -126,25 +162,9 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
             (Some(Status::False), Status::True) => (false, action),
             _ => continue,
         };
-        events.push(to_event(condition, is_warning, action, ""));
+        events.push(to_event(condition, is_warning, action));
     }
     events
-}
-
-fn to_event(
-    condition: &Condition,
-    is_warning: bool,
-    action: &'static str,
-    index: &str,
-) -> Transition {
-    Transition {
-        is_warning,
-        reason: condition.reason.clone(),
-        action,
-        note: condition.message.clone(),
-        cluster: None,
-        index: index.to_owned(),
-    }
 }
 
 fn list(status: &PlacementStatus) -> &[Condition] {
@@ -167,8 +187,8 @@ fn scheduled(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Opti
     let condition = find(list(new), placement_scheduled(scope))?;
     match (was, status(condition)) {
         (Some(Status::False), Status::False) => None,
-        (_, Status::False) => Some(to_event(condition, true, "Schedule", "")),
-        (Some(Status::False), Status::True) => Some(to_event(condition, false, "Schedule", "")),
+        (_, Status::False) => Some(to_event(condition, true, "Schedule")),
+        (Some(Status::False), Status::True) => Some(to_event(condition, false, "Schedule")),
         _ => None,
     }
 }
@@ -215,7 +235,8 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
         let note = format!("{what}: resource snapshot {is}, on {clusters}");
         Some(Transition {
             note,
-            ..to_event(condition, false, "RollOut", is)
+            index: is.to_owned(),
+            ..to_event(condition, false, "RollOut")
         })
     })
 }
@@ -224,14 +245,14 @@ fn deletion(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
     let condition = find(list(new), placement_deleting(scope))?;
     let was = find(list(old), placement_deleting(scope)).map(|condition| condition.reason.as_str());
     let is_new = condition.reason != DELETION_IN_PROGRESS && was != Some(&condition.reason);
-    is_new.then(|| to_event(condition, true, "Delete", ""))
+    is_new.then(|| to_event(condition, true, "Delete"))
 }
 
 fn held(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
     let type_ = placement_deletion_held(scope);
     let condition = find(list(new), type_)?;
     let is_new = find(list(old), type_).is_none_or(|was| was.reason != condition.reason);
-    is_new.then(|| to_event(condition, true, "Delete", ""))
+    is_new.then(|| to_event(condition, true, "Delete"))
 }
 
 fn entries(status: &PlacementStatus) -> impl Iterator<Item = (&str, &PerClusterPlacementStatus)> {
@@ -271,7 +292,8 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
                     condition.message
                 ),
                 cluster: Some((*cluster).to_owned()),
-                ..to_event(condition, true, action(stage), index)
+                index: index.to_owned(),
+                ..to_event(condition, true, action(stage))
             });
         }
         if let (Some(more), Some((_, condition))) = (
@@ -280,7 +302,8 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
         ) {
             events.push(Transition {
                 note: format!("{stage} is False on {}", text::count(more, "more cluster")),
-                ..to_event(condition, true, action(stage), index(new))
+                index: index(new).to_owned(),
+                ..to_event(condition, true, action(stage))
             });
         }
     }

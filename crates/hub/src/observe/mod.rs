@@ -275,12 +275,9 @@ impl Observer {
     pub fn kept(&self, binding: &Binding, reason: &str, note: &str) {
         actors::kept(reason);
         let transition = Transition {
-            is_warning: true,
-            reason: reason.to_owned(),
-            action: "Keep",
-            note: note.to_owned(),
             cluster: Some(binding.spec.target_cluster.clone()),
             index: Digest::of_bytes(note.as_bytes()).to_string(),
+            ..Transition::warning(reason, "Keep", note.to_owned())
         };
         self.record_event(binding, transition);
     }
@@ -314,12 +311,8 @@ impl Observer {
     /// Reports that an override changes nothing on any cluster.
     pub fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
         let transition = Transition {
-            is_warning: true,
-            reason: "OverrideWithoutEffect".to_owned(),
-            action: "Override",
-            note,
-            cluster: None,
             index: about.meta().generation.unwrap_or_default().to_string(),
+            ..Transition::warning("OverrideWithoutEffect", "Override", note)
         };
         self.record_event(about, transition);
     }
@@ -327,27 +320,17 @@ impl Observer {
     /// Reports that objects of the hub stay on a member cluster that leaves. `note` lists them.
     pub fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
         let transition = Transition {
-            is_warning: true,
-            reason: reason.to_owned(),
-            action: "Leave",
-            note: note.to_owned(),
-            cluster: None,
             // Each message about leftovers is reported, because they are not repetitions of each other.
             index: Digest::of_bytes(note.as_bytes()).to_string(),
+            ..Transition::warning(reason, "Leave", note.to_owned())
         };
         self.record_event(cluster, transition);
     }
 
     /// Reports that a member cluster has left the fleet.
     pub fn cluster_left(&self, cluster: &MemberCluster) {
-        let transition = Transition {
-            is_warning: false,
-            reason: "MemberClusterGone".to_owned(),
-            action: "Leave",
-            note: "The cluster has left the fleet".to_owned(),
-            cluster: None,
-            index: String::new(),
-        };
+        let note = "The cluster has left the fleet".to_owned();
+        let transition = Transition::normal("MemberClusterGone", "Leave", note);
         self.record_event(cluster, transition);
     }
 

@@ -278,7 +278,7 @@ fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
          recreate the placement",
         crd_of::<Placement>(&Scope::of(placement))
     );
-    left("PlacementKindDeleted", note)
+    Transition::warning("PlacementKindDeleted", "Keep", note)
 }
 
 /// The event that a placement is deleted because its Addon is missing.
@@ -289,18 +289,7 @@ fn left_by_addon(addon: &str, clusters: usize) -> Transition {
          deleted the Addon. The placed resources stay on {clusters}. To manage them again, recreate the \
          Addon. To delete them and their data: windlass orphans"
     );
-    left("AddonMissing", note)
-}
-
-fn left(reason: &str, note: String) -> Transition {
-    Transition {
-        is_warning: true,
-        reason: reason.to_owned(),
-        action: "Keep",
-        note,
-        cluster: None,
-        index: String::new(),
-    }
+    Transition::warning("AddonMissing", "Keep", note)
 }
 
 /// Whether the status already reports that protection holds the deletion.

@@ -74,15 +74,12 @@ fn left(placement: &ObjectKey, binding: &Binding) -> Transition {
     let cluster = &binding.spec.target_cluster;
     let kind = Scope::of_namespace(Some(&placement.namespace));
     let kind = <Placement as kube::Resource>::kind(&kind);
-    Transition {
-        is_warning: true,
-        reason: "PlacementMissing".to_owned(),
-        action: "Keep",
-        note: format!(
-            "{kind} {placement} does not exist. The resources that it placed on cluster {cluster} stay as they are. \
+    let note = format!(
+        "{kind} {placement} does not exist. The resources that it placed on cluster {cluster} stay as they are. \
              To manage them again, recreate the placement. To delete them and their data: windlass orphans"
-        ),
+    );
+    Transition {
         cluster: Some(cluster.clone()),
-        index: String::new(),
+        ..Transition::warning("PlacementMissing", "Keep", note)
     }
 }
