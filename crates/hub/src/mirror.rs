@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::core::GroupVersionKind;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_api::conditions::Status;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
@@ -84,7 +84,7 @@ impl ReportBack {
 
     /// Forgets a binding.
     pub fn forget(&self, binding: &ObjectKey) {
-        self.lock().remove(binding);
+        self.copied.lock().remove(binding);
     }
 
     /// Copies the changed statuses of a cluster that received `placed`. Returns the result, unless it is too early
@@ -215,13 +215,14 @@ impl ReportBack {
     }
 
     fn is_copied(&self, binding: &ObjectKey, id: &ManifestId, status: Digest) -> bool {
-        self.lock()
+        self.copied
+            .lock()
             .get(binding)
             .is_some_and(|copied| copied.of.get(id) == Some(&status))
     }
 
     fn note(&self, binding: &ObjectKey, id: &ManifestId, status: Digest) {
-        let mut all = self.lock();
+        let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
         copied.of.insert(id.clone(), status);
     }
@@ -229,7 +230,7 @@ impl ReportBack {
     /// How long the next round must wait; none if it can start, which is then recorded.
     fn pause(&self, binding: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
-        let mut all = self.lock();
+        let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
         if let Some(next) = copied.next.filter(|next| *next > now) {
             return Some(next - now);
@@ -239,13 +240,9 @@ impl ReportBack {
     }
 
     fn rest(&self, binding: &ObjectKey, time: Duration) {
-        let mut all = self.lock();
+        let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
         copied.next = Some(clock::monotonic() + time);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<ObjectKey, Copied>> {
-        self.copied.lock()
     }
 }
 

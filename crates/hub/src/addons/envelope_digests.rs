@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_api::addon::RenderedEnvelope;
 use windlass_status::digest::Digest;
 
@@ -13,7 +13,7 @@ pub(crate) struct Seen(Arc<Mutex<HashMap<String, Versions>>>);
 
 impl Seen {
     pub(crate) fn forget(&self, addon: &str) {
-        self.lock().remove(addon);
+        self.0.lock().remove(addon);
     }
 
     pub(super) fn get(
@@ -22,7 +22,7 @@ impl Seen {
         listed: &RenderedEnvelope,
         version: &str,
     ) -> Option<Digest> {
-        let all = self.lock();
+        let all = self.0.lock();
         let key = (listed.namespace.clone(), listed.name.clone());
         let (of, digest) = all.get(addon)?.get(&key)?;
         (of == version).then_some(*digest)
@@ -36,13 +36,9 @@ impl Seen {
         digest: Digest,
     ) {
         let key = (listed.namespace.clone(), listed.name.clone());
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let versions = all.entry(addon.to_owned()).or_default();
         versions.insert(key, (version.to_owned(), digest));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, Versions>> {
-        self.0.lock()
     }
 }
 

@@ -5,14 +5,12 @@
 //! envelopes are deleted. Until the envelopes match the list in the status, selection leaves everything unchanged
 //! (`select::renders`). The Addon owns all these objects, so they are deleted with it. The namespace stays.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
-use parking_lot::MutexGuard;
 use windlass_addons::placed::{self, Inputs, Outcome, Placed, Terms, Why, evaluate};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
@@ -98,7 +96,7 @@ impl AddonActor {
 
     /// The API server deletes what a deleted Addon owned, and the placement removes it from the clusters.
     fn forget(&self, name: &str) {
-        self.refused().remove(name);
+        self.refused.lock().remove(name);
         self.seen.forget(name);
         self.world.addons.wanted().forget(name);
         // The content of these envelopes no longer belongs to a render, although the envelopes have not changed.
@@ -302,7 +300,7 @@ impl AddonActor {
         digest: Digest,
     ) -> Result<Result<Made, Outcome>, ApiError> {
         let name = addon.name_any();
-        let before = self.refused().get(&name).cloned();
+        let before = self.refused.lock().get(&name).cloned();
         if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
             return Ok(Err(Outcome::Refused(why)));
         }
@@ -318,7 +316,7 @@ impl AddonActor {
         if let Err(Outcome::Refused(why)) = &made
             && !RenderFault::is_of_helm(why.reason)
         {
-            self.refused().insert(name, (digest, why.clone()));
+            self.refused.lock().insert(name, (digest, why.clone()));
         }
         Ok(made)
     }
@@ -400,10 +398,6 @@ impl AddonActor {
         self.world.observer.addon_status(addon, status);
         self.world.addons.addons.observe(live.clone());
         Ok(Arc::new(live))
-    }
-
-    fn refused(&self) -> MutexGuard<'_, HashMap<String, (Digest, Why)>> {
-        self.refused.lock()
     }
 }
 

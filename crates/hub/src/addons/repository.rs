@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 use kube::ResourceExt;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_addons::catalogue::{InUse, Skipped};
 use windlass_addons::evaluate::{
     Attempt, Credentials, Decision, Found, Inputs, Internal, evaluate,
@@ -70,7 +70,7 @@ impl RepositoryActor {
         let Some(repository) = found.filter(|found| found.metadata.deletion_timestamp.is_none())
         else {
             // The API server deletes the AddonCharts, because the repository owns them.
-            self.last().remove(name);
+            self.last.lock().remove(name);
             caches.wanted().gone(name);
             return Ok(Next::Event);
         };
@@ -167,11 +167,11 @@ impl RepositoryActor {
                     charts: catalogue::digest(caches, &name),
                     validators,
                 };
-                self.last().insert(name, last);
+                self.last.lock().insert(name, last);
                 Ok(())
             }
             Err(error) => {
-                self.last().remove(&name);
+                self.last.lock().remove(&name);
                 Err(format!(
                     "Some AddonCharts could not be written: {}",
                     error.message()
@@ -192,7 +192,7 @@ impl RepositoryActor {
     ) -> Before {
         let caches = &self.world.addons;
         let name = repository.name_any();
-        let last = self.last().get(&name).cloned();
+        let last = self.last.lock().get(&name).cloned();
         let charts = catalogue::digest(caches, &name);
         let is_edited = last.as_ref().is_some_and(|last| last.charts != charts);
         let stands = last.filter(|last| {
@@ -229,10 +229,6 @@ impl RepositoryActor {
         self.world.observer.repository_status(repository, status);
         self.world.addons.repositories.observe(live);
         Ok(())
-    }
-
-    fn last(&self) -> MutexGuard<'_, HashMap<String, Last>> {
-        self.last.lock()
     }
 }
 

@@ -171,12 +171,12 @@ impl Slots {
     /// Takes a slot to download from a repository and to keep the archive. If none is free, returns `None`, and the
     /// Addon is reconciled again when one is.
     pub(super) fn take(&self, repository: &str, addon: &str, now: Instant) -> Option<Slot> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let before = state.of(addon);
         if before.is_some_and(|before| before.repository != repository) {
             state.leave(addon);
             self.wake(state);
-            state = self.lock();
+            state = self.state.lock();
         }
         let is_slow = state.is_slow(repository);
         state.take(repository, addon, now).then(|| Slot {
@@ -189,7 +189,7 @@ impl Slots {
 
     /// Removes an Addon from the waiting list, unless it has asked for a slot since `then`.
     pub(super) fn leave_unless_asked(&self, addon: &str, then: Instant) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.of(addon).is_some_and(|waiting| waiting.asked < then) {
             state.leave(addon);
             self.wake(state);
@@ -198,7 +198,7 @@ impl Slots {
 
     /// If the Addon has asked for a slot since `then`, returns how much longer its wait can stay unreported.
     pub(super) fn is_short(&self, addon: &str, then: Instant, now: Instant) -> Option<Duration> {
-        let state = self.lock();
+        let state = self.state.lock();
         let waiting = state.of(addon).filter(|waiting| waiting.asked >= then)?;
         let left = SHORT.saturating_sub(now.saturating_duration_since(waiting.since));
         (!left.is_zero()).then_some(left)
@@ -210,10 +210,6 @@ impl Slots {
         for addon in free {
             self.queue.add(addon);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
     }
 }
 
@@ -229,7 +225,7 @@ impl Slot {
     /// The download has finished or failed. From now on the archive is only in memory.
     pub(super) fn fetched(&mut self, now: Instant) {
         if let Some(since) = self.fetches_since.take() {
-            let mut state = self.slots.lock();
+            let mut state = self.slots.state.lock();
             state.took(&self.repository, now.saturating_duration_since(since));
             self.slots.wake(state);
         }
@@ -238,7 +234,7 @@ impl Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut state = self.slots.lock();
+        let mut state = self.slots.state.lock();
         if self.fetches_since.is_some() {
             state.busy.fetched(&self.repository);
         }
@@ -319,7 +315,7 @@ mod tests {
         if let Some(slot) = &mut again {
             slot.fetched(now + Duration::from_secs(1));
         }
-        assert!(!slots.lock().is_slow("hangs-0") || again.is_none());
+        assert!(!slots.state.lock().is_slow("hangs-0") || again.is_none());
     }
 
     #[tokio::test(start_paused = true)]
@@ -379,14 +375,14 @@ mod tests {
                     }
                     reported.extend(woken(&queue).await);
                     assert!(held.len() <= ARCHIVES);
-                    for free in slots.lock().free() {
+                    for free in slots.state.lock().free() {
                         assert!(reported.contains(&free), "{free} could go, and does not know");
                     }
                 }
-                let fetches = slots.lock().busy.fetches.values().max().copied();
+                let fetches = slots.state.lock().busy.fetches.values().max().copied();
                 assert!(fetches.unwrap_or_default() <= FETCHES);
                 drop(held);
-                let busy = slots.lock().busy.clone();
+                let busy = slots.state.lock().busy.clone();
                 assert_eq!((busy.archives, busy.slow_archives), (0, 0));
             });
         }

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind, PartialObjectMeta};
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
@@ -175,7 +175,7 @@ impl AddonCaches {
     /// Call this when this process becomes the leader. AddonCharts that another process has deleted in the meantime
     /// are not lost, so their repositories need not be read early.
     pub fn lead(&self) {
-        self.wanted.lock().repositories.clear();
+        self.wanted.state.lock().repositories.clear();
     }
 
     /// The versions of a repository's charts that Addons run or specify. They are kept even beyond the limit.
@@ -296,7 +296,7 @@ impl Wanted {
     /// Requests a read of the repository, unless the Addon has already made the same request. Returns the time of the
     /// request.
     pub(crate) fn ask(&self, repository: &str, addon: &str, words: String) -> Timestamp {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if let Some((before, at)) = state.asked.get(addon)
             && *before == words
         {
@@ -312,18 +312,18 @@ impl Wanted {
 
     /// Drops the request of a deleted Addon.
     pub(crate) fn forget(&self, addon: &str) {
-        self.lock().asked.remove(addon);
+        self.state.lock().asked.remove(addon);
     }
 
     /// The last request to read the repository, unless it was fulfilled.
     pub(crate) fn pending_read(&self, repository: &str) -> Option<ReadRequest> {
-        self.lock().repositories.get(repository).copied()
+        self.state.lock().repositories.get(repository).copied()
     }
 
     /// Marks a request as fulfilled. Call it once the status contains the result of a read that started after the
     /// request.
     pub(crate) fn complete_read(&self, repository: &str, request: ReadRequest) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.repositories.get(repository) == Some(&request) {
             state.repositories.remove(repository);
         }
@@ -331,32 +331,28 @@ impl Wanted {
 
     /// Drops the requests for a deleted repository.
     pub(crate) fn gone(&self, repository: &str) {
-        self.lock().repositories.remove(repository);
+        self.state.lock().repositories.remove(repository);
     }
 
     /// Records that the hub is about to delete an AddonChart.
     pub(crate) fn pruning(&self, chart: &str) {
-        self.lock().pruned.insert(chart.to_owned());
+        self.state.lock().pruned.insert(chart.to_owned());
     }
 
     /// Undoes [`Self::pruning`] after a failed deletion.
     pub(crate) fn not_pruned(&self, chart: &str) {
-        self.lock().pruned.remove(chart);
+        self.state.lock().pruned.remove(chart);
     }
 
     /// Requests a read to restore a deleted AddonChart, unless the hub deleted it.
     pub(crate) fn chart_gone(&self, chart: &str, repository: &str) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.pruned.remove(chart) {
             return;
         }
         state.request_read(repository);
         drop(state);
         self.queue.add(repository.to_owned());
-    }
-
-    fn lock(&self) -> MutexGuard<'_, WantedState> {
-        self.state.lock()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Opts, Registry};
@@ -48,7 +48,7 @@ impl AddonObserver {
     pub fn repository(&self, change: &Change<AddonRepository>) {
         let name = change.key.name.clone();
         let Some(new) = &change.new else {
-            self.lock().repositories.remove(&name);
+            self.0.lock().repositories.remove(&name);
             return;
         };
         let status = new.status.clone().unwrap_or_default();
@@ -61,13 +61,13 @@ impl AddonObserver {
             last: status.last_successful_sync_time.as_ref().map(seconds),
             next: status.next_sync_time.as_ref().map(seconds),
         };
-        self.lock().repositories.insert(name, facts);
+        self.0.lock().repositories.insert(name, facts);
     }
 
     /// Updates the metrics of an Addon that has changed.
     pub fn addon(&self, change: &Change<Addon>) {
         let name = change.key.name.clone();
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         match change.new.as_deref() {
             None => drop(known.addons.remove(&name)),
             Some(new) => {
@@ -75,10 +75,6 @@ impl AddonObserver {
                 known.addons.insert(name, is_ready);
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock()
     }
 }
 
@@ -172,7 +168,7 @@ impl Collector for AddonCollector {
             gauge.reset();
         }
         if self.leads.load(Ordering::Relaxed) {
-            let known = self.known.lock();
+            let known = self.known.0.lock();
             for (name, facts) in &known.repositories {
                 let always = [
                     (&self.ready, i64::from(facts.is_ready)),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGauge, IntGaugeVec, Opts};
@@ -79,7 +79,7 @@ pub struct EvictionTally(Arc<Mutex<Known>>);
 impl EvictionTally {
     /// Records the current state of an eviction; none if it was deleted.
     pub fn eviction(&self, name: &str, new: Option<&ClusterResourcePlacementEviction>) {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         match new {
             None => drop(known.remove(name)),
             Some(new) => {
@@ -88,10 +88,6 @@ impl EvictionTally {
                 known.insert(name.to_owned(), (State::of(new), made));
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock()
     }
 }
 
@@ -136,7 +132,7 @@ impl Collector for EvictionCollector {
         self.states.reset();
         self.oldest.set(0);
         if self.leads.load(Ordering::Relaxed) {
-            let known = self.tally.lock();
+            let known = self.tally.0.lock();
             for state in State::ALL {
                 let number = known.values().filter(|(is, _)| *is == state).count();
                 let gauge = self.states.with_label_values(&[state.label()]);

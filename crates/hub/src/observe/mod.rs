@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use prometheus::Registry;
 use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus};
 use windlass_api::eviction::ClusterResourcePlacementEviction;
@@ -113,7 +113,7 @@ impl Observer {
     /// Updates the metrics after a placement has changed.
     pub fn placement_changed(&self, change: &Change<Placement>) {
         let name = change.key.to_string();
-        let mut tally = self.lock();
+        let mut tally = self.tally.lock();
         let Some(new) = &change.new else {
             tally.placement_gone(&name);
             self.rollout_ended(&change.key);
@@ -132,12 +132,14 @@ impl Observer {
     /// Updates the metrics after a binding has changed.
     pub fn binding_changed(&self, change: &Change<Binding>) {
         let new = change.new.as_deref().and_then(Summary::of);
-        self.lock().binding(&change.key.to_string(), new);
+        self.tally.lock().binding(&change.key.to_string(), new);
     }
 
     /// Updates the metrics after a member cluster has changed.
     pub fn cluster_changed(&self, change: &Change<MemberCluster>) {
-        self.lock().cluster(&change.key.name, change.new.is_some());
+        self.tally
+            .lock()
+            .cluster(&change.key.name, change.new.is_some());
     }
 
     /// Updates the metrics after an eviction has changed.
@@ -366,10 +368,6 @@ impl Observer {
             about: transition.index,
             annotations: std::collections::BTreeMap::new(),
         });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Tally> {
-        self.tally.lock()
     }
 }
 

@@ -72,7 +72,7 @@ fn series_are_created_and_removed_with_their_objects() {
     let world = World::new();
     let now = clock::monotonic();
     {
-        let mut tally = world.observer.lock();
+        let mut tally = world.observer.tally.lock();
         tally.cluster("east", true);
         tally.cluster("west", true);
         tally.placement("web", &facts(Some(4), Some(4), false), false, now);
@@ -108,7 +108,7 @@ fn series_are_created_and_removed_with_their_objects() {
     );
     assert_eq!(world.series("windlass_placement_scheduled"), ["web 1"]);
     // The failure is fixed.
-    world.observer.lock().binding(
+    world.observer.tally.lock().binding(
         "web-east",
         Some(summary("web", "east", 4, Status::True, false)),
     );
@@ -120,6 +120,7 @@ fn series_are_created_and_removed_with_their_objects() {
     // With a new index, all clusters are behind.
     world
         .observer
+        .tally
         .lock()
         .placement("web", &facts(Some(5), Some(5), false), false, now);
     assert_eq!(
@@ -128,7 +129,7 @@ fn series_are_created_and_removed_with_their_objects() {
     );
     // The placement and one cluster are deleted.
     {
-        let mut tally = world.observer.lock();
+        let mut tally = world.observer.tally.lock();
         tally.placement_gone("web");
         tally.binding("web-east", None);
         tally.binding("web-west", None);
@@ -151,7 +152,7 @@ fn series_are_created_and_removed_with_their_objects() {
 fn number_of_failing_and_index_series_is_limited() {
     let world = World::new();
     {
-        let mut tally = world.observer.lock();
+        let mut tally = world.observer.tally.lock();
         tally.placement(
             "web",
             &facts(Some(900), None, false),
@@ -369,7 +370,7 @@ fn metrics_page_documents_every_series() {
     let observer = Observer::new(&registry, &queues, Events::silent().unwrap()).unwrap();
     observer.lead();
     {
-        let mut tally = observer.lock();
+        let mut tally = observer.tally.lock();
         tally.cluster("east", true);
         tally.placement(
             "web",

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_cluster::{Cache, CacheOptions, Change, Index};
@@ -51,7 +51,7 @@ impl Asking {
         content: &str,
         objects: impl FnOnce() -> Vec<ObjectId<'a>>,
     ) -> Arc<BTreeSet<String>> {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         if let Some(asked) = known.all.get(placement)
             && asked.content == content
         {
@@ -71,21 +71,17 @@ impl Asking {
     }
 
     fn forget(&self, placement: &ObjectKey) {
-        self.lock().forget(placement);
+        self.0.lock().forget(placement);
     }
 
     /// The placements that are interested in the objects of an override.
     pub(crate) fn about(&self, override_: &Override<'_>) -> Placements {
-        let known = self.lock();
+        let known = self.0.lock();
         let subjects = override_.subjects();
         let asking = subjects
             .iter()
             .filter_map(|subject| known.by_subject.get(&subject.to_string()));
         asking.flatten().cloned().collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock()
     }
 }
 

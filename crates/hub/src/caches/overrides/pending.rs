@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::text::shortened;
 use windlass_cluster::ApiError;
@@ -50,22 +50,16 @@ impl Noted {
     }
 }
 
-impl StoreFailures {
-    fn lock(&self) -> MutexGuard<'_, HashMap<ObjectKey, Noted>> {
-        self.0.lock()
-    }
-}
-
 impl Overrides {
     /// Forgets the failure of an override that was stored or deleted.
     pub(crate) fn clear_store_failure(&self, key: &ObjectKey) {
-        self.store_failures.lock().remove(key);
+        self.store_failures.0.lock().remove(key);
     }
 
     /// Records that this version could not be stored. Returns whether that is new.
     pub(crate) fn record_store_failure<K: Kind>(&self, of: &K, error: &ApiError) -> bool {
         let noted = Noted::of(of, classify(error));
-        let mut known = self.store_failures.lock();
+        let mut known = self.store_failures.0.lock();
         let key = ObjectKey::of(of);
         let is_new = known.get(&key) != Some(&noted);
         known.insert(key, noted);
@@ -74,7 +68,7 @@ impl Overrides {
 
     /// Why this version has no snapshot. Errors of other versions don't count.
     pub(crate) fn store_failure<K: Kind>(&self, of: &K) -> StoreFailure {
-        let known = self.store_failures.lock();
+        let known = self.store_failures.0.lock();
         let noted = known.get(&ObjectKey::of(of));
         let same = noted.filter(|noted| **noted == Noted::of(of, noted.failure.clone()));
         same.map(|noted| noted.failure.clone()).unwrap_or_default()

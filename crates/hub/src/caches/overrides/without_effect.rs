@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
@@ -134,25 +134,22 @@ pub(crate) struct Due(Arc<Mutex<HashMap<ObjectKey, Instant>>>);
 impl Due {
     /// Schedules the check for a new version.
     pub(crate) fn note(&self, key: &ObjectKey) {
-        self.lock()
+        self.0
+            .lock()
             .insert(key.clone(), clock::monotonic() + SETTLED);
     }
 
     pub(crate) fn forget(&self, key: &ObjectKey) {
-        self.lock().remove(key);
+        self.0.lock().remove(key);
     }
 
     /// How long until a version is checked. Each is checked once.
     pub(crate) fn take(&self, key: &ObjectKey) -> Option<Duration> {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let left = all.get(key)?.saturating_duration_since(clock::monotonic());
         if left.is_zero() {
             all.remove(key);
         }
         Some(left)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<ObjectKey, Instant>> {
-        self.0.lock()
     }
 }
