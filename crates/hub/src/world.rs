@@ -23,7 +23,6 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::snapshots::Groups;
 
 use crate::awaited::Awaited;
-use crate::caches::BY_CLUSTER;
 use crate::caches::BY_NAME;
 use crate::caches::addons::AddonCaches;
 use crate::caches::evictions::Evictions;
@@ -31,6 +30,7 @@ use crate::caches::overrides::Overrides;
 use crate::caches::runs::Runs;
 use crate::caches::scoped::ScopedCache;
 use crate::caches::works::PullCaches;
+use crate::caches::{BY_CLUSTER, indexed, options};
 use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
 use crate::confirmed::Confirmed;
 use crate::decisions::Decisions;
@@ -103,10 +103,7 @@ impl World {
             on_change: triggers.placement(bindings.clone(), addons.clone()),
             ..Default::default()
         });
-        let clusters = CacheOptions {
-            on_change: triggers.cluster(placements.clone(), bindings.clone()),
-            ..Default::default()
-        };
+        let clusters = options(triggers.cluster(placements.clone(), bindings.clone()));
         Self {
             overrides: Overrides::start(client, caches, triggers, &bindings),
             runs: Runs::start(client, caches, triggers),
@@ -126,23 +123,15 @@ impl World {
                 "credentials",
                 Api::namespaced(client.clone(), names::HUB_NAMESPACE),
                 all().labels(labels::CREDENTIALS_CLUSTER),
-                CacheOptions {
-                    on_change: triggers.credentials(),
-                    ..Default::default()
-                },
+                options(triggers.credentials()),
             ),
             copies: caches.start(
                 "status copies",
                 Api::all(client.clone()),
                 all(),
-                CacheOptions {
-                    indexes: vec![Index {
-                        name: BY_NAME,
-                        values: |copy| vec![copy.name_any()],
-                    }],
-                    on_change: triggers.status_copy(),
-                    ..Default::default()
-                },
+                indexed(triggers.status_copy(), BY_NAME, |copy| {
+                    vec![copy.name_any()]
+                }),
             ),
             placements,
             bindings,

@@ -19,6 +19,7 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
+use crate::caches::{indexed, options};
 use crate::queues::Queues;
 
 /// Index of repositories: the Secrets that they refer to.
@@ -104,16 +105,13 @@ impl AddonCaches {
             "add-on repositories",
             Api::all(client.clone()),
             all(),
-            CacheOptions {
-                indexes: vec![Index {
-                    name: BY_SECRET,
-                    values: |repository: &AddonRepository| {
-                        secrets_of(&repository.spec).map(str::to_owned).collect()
-                    },
-                }],
-                on_change: triggers.repository(&addons),
-                ..Default::default()
-            },
+            indexed(
+                triggers.repository(&addons),
+                BY_SECRET,
+                |repository: &AddonRepository| {
+                    secrets_of(&repository.spec).map(str::to_owned).collect()
+                },
+            ),
         );
         let envelopes = [
             ("ClusterResourceEnvelope", "cluster envelopes of add-ons"),
@@ -125,17 +123,10 @@ impl AddonCaches {
                 name,
                 Api::<Meta>::all_with(client.clone(), &ApiResource::from_gvk(&kind)),
                 all().labels(labels::ADDON),
-                CacheOptions {
-                    indexes: vec![Index {
-                        name: BY_ADDON,
-                        values: |meta| {
-                            let addon = meta.labels().get(labels::ADDON);
-                            addon.cloned().into_iter().collect()
-                        },
-                    }],
-                    on_change: triggers.envelope(),
-                    ..Default::default()
-                },
+                indexed(triggers.envelope(), BY_ADDON, |meta| {
+                    let addon = meta.labels().get(labels::ADDON);
+                    addon.cloned().into_iter().collect()
+                }),
             )
         });
         Self {
@@ -147,23 +138,17 @@ impl AddonCaches {
                     &ApiResource::erase::<Secret>(&()),
                 ),
                 all(),
-                CacheOptions {
-                    on_change: triggers.repository_secret(&repositories),
-                    ..Default::default()
-                },
+                options(triggers.repository_secret(&repositories)),
             ),
             charts: caches.start(
                 "add-on charts",
                 Api::all(client.clone()),
                 all(),
-                CacheOptions {
-                    indexes: vec![Index {
-                        name: BY_REPOSITORY,
-                        values: |chart: &AddonChart| vec![chart.spec.repository.clone()],
-                    }],
-                    on_change: triggers.chart(&addons, &wanted),
-                    ..Default::default()
-                },
+                indexed(
+                    triggers.chart(&addons, &wanted),
+                    BY_REPOSITORY,
+                    |chart: &AddonChart| vec![chart.spec.repository.clone()],
+                ),
             ),
             addons,
             envelopes,

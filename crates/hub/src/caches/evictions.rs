@@ -10,9 +10,9 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Index};
+use windlass_cluster::{Cache, CacheSet};
 
-use super::BY_PLACEMENT;
+use super::{BY_PLACEMENT, indexed, options};
 
 /// Provides the change handlers for evictions and disruption budgets.
 pub trait Triggers {
@@ -43,26 +43,20 @@ impl Evictions {
             "evictions",
             Api::all(client.clone()),
             all(),
-            CacheOptions {
-                indexes: vec![Index {
-                    name: BY_PLACEMENT,
-                    values: |eviction: &ClusterResourcePlacementEviction| {
-                        vec![eviction.spec.placement_name.clone()]
-                    },
-                }],
-                on_change: triggers.eviction(),
-                ..Default::default()
-            },
+            indexed(
+                triggers.eviction(),
+                BY_PLACEMENT,
+                |eviction: &ClusterResourcePlacementEviction| {
+                    vec![eviction.spec.placement_name.clone()]
+                },
+            ),
         );
         Self {
             budgets: caches.start(
                 "disruption budgets",
                 Api::all(client.clone()),
                 all(),
-                CacheOptions {
-                    on_change: triggers.budget(&evictions),
-                    ..Default::default()
-                },
+                options(triggers.budget(&evictions)),
             ),
             all: evictions,
         }

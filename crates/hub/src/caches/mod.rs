@@ -8,6 +8,8 @@ pub mod scoped;
 pub mod works;
 
 use windlass_api::ObjectKey;
+use windlass_cluster::cache::OnChange;
+use windlass_cluster::{CacheOptions, Index};
 
 /// Index of bindings, snapshots and policies: the placement that they belong to.
 pub const BY_PLACEMENT: &str = "placement";
@@ -28,4 +30,24 @@ pub const BY_OVERRIDE: &str = "override";
 /// A placement on a cluster, as a key of [`BY_TARGET`]. Neither name contains a space.
 pub(crate) fn target(placement: &ObjectKey, cluster: &str) -> String {
     format!("{placement} {cluster}")
+}
+
+/// Options for a cache without an index.
+pub(crate) fn options<K>(on_change: OnChange<K>) -> CacheOptions<K> {
+    CacheOptions {
+        on_change,
+        ..Default::default()
+    }
+}
+
+/// Options for a cache with one index.
+pub(crate) fn indexed<K>(
+    on_change: OnChange<K>,
+    name: &'static str,
+    values: fn(&K) -> Vec<String>,
+) -> CacheOptions<K> {
+    CacheOptions {
+        indexes: vec![Index { name, values }],
+        ..options(on_change)
+    }
 }

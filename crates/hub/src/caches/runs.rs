@@ -18,7 +18,7 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used, is, tasks};
 
 use super::scoped::ScopedCache;
-use super::{BY_OVERRIDE, BY_PLACEMENT};
+use super::{BY_OVERRIDE, BY_PLACEMENT, indexed};
 
 /// Index of approval requests: their run.
 const BY_RUN: &str = "run";
@@ -56,13 +56,10 @@ impl Runs {
             on_change: triggers.run(),
             ..CacheOptions::default()
         });
-        let requests = ScopedCache::start("approval requests", client, caches, || CacheOptions {
-            indexes: vec![Index {
-                name: BY_RUN,
-                values: |request| vec![run_of(request).to_string()],
-            }],
-            on_change: triggers.approval_request(&runs),
-            ..CacheOptions::default()
+        let requests = ScopedCache::start("approval requests", client, caches, || {
+            indexed(triggers.approval_request(&runs), BY_RUN, |request| {
+                vec![run_of(request).to_string()]
+            })
         });
         Self { runs, requests }
     }

@@ -15,6 +15,7 @@ use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};
 
+use crate::caches::options;
 use crate::heartbeat::{Heartbeat, Moment};
 
 /// Index of Works: their placement and cluster.
@@ -72,9 +73,9 @@ impl PullCaches {
             "members' namespaces",
             Api::all(client.clone()),
             ours(),
-            of_cluster(triggers, |namespace: &PartialObjectMeta<Namespace>| {
-                namespace.name_any()
-            }),
+            options(
+                triggers.prepared(|namespace: &PartialObjectMeta<Namespace>| namespace.name_any()),
+            ),
         );
         Self {
             works: caches.start(
@@ -103,24 +104,22 @@ impl PullCaches {
                 "members' roles",
                 Api::all(client.clone()),
                 ours(),
-                of_cluster(triggers, |role: &Role| role.namespace().unwrap_or_default()),
+                options(triggers.prepared(|role: &Role| role.namespace().unwrap_or_default())),
             ),
             role_bindings: caches.start(
                 "members' role bindings",
                 Api::all(client.clone()),
                 ours(),
-                of_cluster(triggers, |binding: &RoleBinding| {
-                    binding.namespace().unwrap_or_default()
-                }),
+                options(
+                    triggers
+                        .prepared(|binding: &RoleBinding| binding.namespace().unwrap_or_default()),
+                ),
             ),
             guard_rails: caches.start(
                 "guard rails",
                 Api::all(client.clone()),
                 all().fields(&format!("metadata.name={BYPASS_ROLE}")),
-                CacheOptions {
-                    on_change: triggers.guard_rails(&namespaces),
-                    ..Default::default()
-                },
+                options(triggers.guard_rails(&namespaces)),
             ),
             namespaces,
             last_heartbeat,
@@ -212,15 +211,4 @@ fn heartbeat(agent: &InternalMemberCluster) -> Option<Time> {
     let agents = agent.status.as_ref()?.agent_status.as_deref()?;
     let agent = agents.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
     agent.last_received_heartbeat.clone()
-}
-
-/// Cache options for a kind that the hub creates for members.
-fn of_cluster<K: Resource + 'static>(
-    triggers: &impl Triggers,
-    namespace: impl Fn(&K) -> String + Send + Sync + 'static,
-) -> CacheOptions<K> {
-    CacheOptions {
-        on_change: triggers.prepared(namespace),
-        ..Default::default()
-    }
 }

@@ -14,10 +14,11 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::profile::{CLUSTER_PROFILE_CRD, ClusterProfile};
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Writer, clock};
+use windlass_cluster::{ApiError, Cache, Change, Writer, clock};
 use windlass_status::digest::Digest;
 
 use super::{Members, profile};
+use crate::caches::options;
 use crate::world::World;
 
 /// How often the hub retries to write a profile.
@@ -176,10 +177,7 @@ impl Members {
 
 impl Watch {
     fn start(world: &World, client: kube::Client) -> Self {
-        let options = CacheOptions {
-            on_change: world.triggers.profile(),
-            ..Default::default()
-        };
+        let options = options(world.triggers.profile());
         let api = Api::namespaced(client, HUB_NAMESPACE);
         let profiles = Cache::start("cluster profiles", api, watcher::Config::default(), options);
         let (listed, world) = (profiles.clone(), world.clone());
@@ -218,10 +216,7 @@ fn watch_crd(world: &World, writer: &Writer, watch: &Arc<Mutex<Option<Watch>>>) 
         }
     });
     let only = watcher::Config::default().fields(&format!("metadata.name={CLUSTER_PROFILE_CRD}"));
-    let options = CacheOptions {
-        on_change,
-        ..Default::default()
-    };
+    let options = options(on_change);
     let crds = Cache::start(
         "cluster profile CRD",
         Api::all(writer.client().clone()),
