@@ -166,7 +166,7 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let cluster = &binding.spec.target_cluster;
-        let member = match self.world.clusters.get(&ObjectKey::cluster(cluster)) {
+        let member = match self.world.cluster(cluster) {
             None => return Ok(Next::Event),
             Some(known) if !is_push(&known) => None,
             Some(_) => match self.members.get(cluster) {
@@ -277,10 +277,7 @@ impl Delivery {
 
     /// The content of a snapshot after the binding's overrides.
     fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
-        let cluster = self
-            .world
-            .clusters
-            .get(&ObjectKey::cluster(&binding.spec.target_cluster));
+        let cluster = self.world.cluster(&binding.spec.target_cluster);
         let none = BTreeMap::new();
         let labels = cluster.as_deref().map_or(&none, ResourceExt::labels);
         let find = |key| self.world.overrides.version_for(binding, key);

@@ -155,6 +155,11 @@ impl World {
         bindings
     }
 
+    /// The cached MemberCluster with this name.
+    pub(crate) fn cluster(&self, name: &str) -> Option<Arc<MemberCluster>> {
+        self.clusters.get(&ObjectKey::cluster(name))
+    }
+
     /// Bindings of a placement for one cluster. This does not search through those of the whole fleet.
     #[must_use]
     pub fn bindings_to(&self, placement: &ObjectKey, cluster: &str) -> Vec<Arc<Binding>> {

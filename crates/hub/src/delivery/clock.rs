@@ -99,7 +99,7 @@ impl Delivery {
     }
 
     fn contact(&self, cluster: &str) -> Contact {
-        let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
+        let known = self.world.cluster(cluster);
         let reachable_since = known
             .filter(|known| !self.members.is_silent_one(known))
             .and_then(|known| reachable_since(&known));

@@ -124,7 +124,7 @@ impl Delivery {
         why: Unproven,
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
-        let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
+        let known = self.world.cluster(cluster);
         let orphans = match known.is_some_and(|known| !is_push(&known)) {
             true => format!(
                 "to delete the remaining objects and their data, delete the Works of {placement} in namespace {}",

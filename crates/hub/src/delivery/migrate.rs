@@ -2,8 +2,8 @@
 //! owner expects, before it delivers for the first time ([`crate::members::migrate`]).
 
 use kube::ResourceExt;
+use windlass_api::names;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_member::Member;
 use windlass_member::regroup::Share;
@@ -17,8 +17,8 @@ use crate::members::pull::leave::is_purged;
 impl Delivery {
     /// The mode that a binding's cluster is changing to, if it is.
     pub(super) fn changes_to(&self, binding: &Binding) -> Option<Mode> {
-        let key = ObjectKey::cluster(&binding.spec.target_cluster);
-        self.members.changes_to(&*self.world.clusters.get(&key)?)
+        let cluster = self.world.cluster(&binding.spec.target_cluster)?;
+        self.members.changes_to(&cluster)
     }
 
     /// Runs before the hub delivers to a cluster that had an agent: merges the agent's AppliedWorks into one.
@@ -93,7 +93,7 @@ impl Delivery {
     pub(super) fn remover(&self, binding: &Binding, is_push: bool) -> Option<Mode> {
         let cluster = &binding.spec.target_cluster;
         let placement = super::parent(binding);
-        let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
+        let known = self.world.cluster(cluster);
         let leaving = known.filter(|known| known.metadata.deletion_timestamp.is_some());
         remover(&State {
             now: if is_push { Mode::Push } else { Mode::Pull },

@@ -37,7 +37,7 @@ impl Delivery {
             return self.let_go(binding).await;
         }
         let placement = parent(binding);
-        let known = self.world.clusters.get(&ObjectKey::cluster(cluster));
+        let known = self.world.cluster(cluster);
         let Some(known) = known.filter(|_| {
             !self.has_successor(binding, &placement) && !self.members.has_given_up(cluster)
         }) else {

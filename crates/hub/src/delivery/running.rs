@@ -4,8 +4,8 @@
 use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::labels;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
 use windlass_plan::binding_status::running::correct;
 use windlass_plan::cluster::is_push;
 use windlass_plan::works::meta::WorkMeta;
@@ -33,7 +33,7 @@ impl Delivery {
         let (placement, cluster) = (parent(binding), &binding.spec.target_cluster);
         let uid = self.world.placements.get(&placement)?.uid()?;
         let hashes = self.world.groups_of(&placement).hashes();
-        if is_push(&*self.world.clusters.get(&ObjectKey::cluster(cluster))?) {
+        if is_push(&*self.world.cluster(cluster)?) {
             let member = self.members.get(cluster)?;
             let revision = member.applied_revision(&self.parent_of(cluster, placement), &uid)?;
             let is_known = hashes.get(&revision.index)?.starts_with(&revision.hash);

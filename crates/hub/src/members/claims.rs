@@ -9,15 +9,16 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
+use windlass_api::labels;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::text;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer, clock, testing};
 use windlass_member::claim::{COPY, Elsewhere, Hub, hub_name};
 use windlass_member::release::Kept;
 use windlass_status::conditions::{NewCondition, find, remove, set, status as status_of};
 
+use super::status::conditions_of;
 use super::{Connection, Members};
 
 /// Condition of a cluster that another hub manages or managed, or that is the hub's own: whether this hub manages it.
@@ -65,7 +66,7 @@ impl Members {
     /// This hub's identity for one of its clusters.
     pub(super) fn hub_of(&self, cluster: &str) -> Option<Hub> {
         let (uid, seat) = self.identity.get()?;
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(cluster))?;
+        let cluster = self.world.cluster(cluster)?;
         let copy = cluster.annotations().get(COPY);
         Some(Hub {
             name: hub_name(uid, copy.map(String::as_str)),
@@ -171,11 +172,7 @@ pub fn is_the_hub(cluster: &MemberCluster) -> bool {
 
 /// Why this hub does not manage the cluster, according to the status.
 fn unclaimed_reason(cluster: &MemberCluster) -> Option<&str> {
-    let conditions = cluster
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
-    find(conditions.unwrap_or_default(), CLAIMED)
+    find(conditions_of(cluster), CLAIMED)
         .filter(|condition| status_of(condition) == Status::False)
         .map(|condition| condition.reason.as_str())
 }

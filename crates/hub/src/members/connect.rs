@@ -108,7 +108,7 @@ impl Members {
     /// Whether the credentials belong to a different cluster than the MemberCluster does. `join --replace` changes
     /// both, and neither cluster must get what the labels of the other one select.
     pub(super) fn is_another(&self, name: &str, credentials_for: Option<&String>) -> bool {
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let cluster = self.world.cluster(name);
         let recorded = cluster
             .as_ref()
             .and_then(|cluster| cluster.annotations().get(labels::CLUSTER_UID));

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_scheduler::ClusterView;
@@ -53,7 +52,7 @@ impl Members {
     pub(super) fn known_contact(&self, name: &str) -> Option<Timestamp> {
         let known = self.contacts.get(name).map(|known| *known);
         known.or_else(|| {
-            let cluster = self.world.clusters.get(&ObjectKey::cluster(name))?;
+            let cluster = self.world.cluster(name)?;
             ClusterView::of(&cluster).membership.last_heartbeat
         })
     }

@@ -332,16 +332,22 @@ impl Members {
     pub(super) async fn let_go(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         self.revocations.insert(name.clone(), Revocation::Over);
-        self.disconnect(&name);
-        if let Some(secret) = self.secret_of(&name) {
-            self.writer.delete(&*secret).await?;
-            self.world.secrets.observe_deleted(&secret);
-        }
+        self.delete_credentials(&name).await?;
         self.forget_series(&name);
         self.remove_finalizer(cluster).await?;
         self.revocations.remove(&name);
         self.world.observer.cluster_left(cluster);
         Ok(Next::Event)
+    }
+
+    /// Disconnects from a cluster, and deletes the Secret with its credentials.
+    pub(super) async fn delete_credentials(&self, name: &str) -> Result<(), ApiError> {
+        self.disconnect(name);
+        if let Some(secret) = self.secret_of(name) {
+            self.writer.delete(&*secret).await?;
+            self.world.secrets.observe_deleted(&secret);
+        }
+        Ok(())
     }
 
     /// Removes the hub's finalizer from a MemberCluster that is being deleted.
@@ -390,7 +396,7 @@ impl Members {
     /// Whether the hub has stopped waiting for a leaving cluster, and has reported that.
     #[must_use]
     pub fn has_given_up(&self, name: &str) -> bool {
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let cluster = self.world.cluster(name);
         cluster.is_some_and(|cluster| {
             cluster.metadata.deletion_timestamp.is_some()
                 && status::is_leaving(&cluster) == Some(Leaving::LeftBehind)

@@ -3,14 +3,12 @@
 
 use std::fmt;
 
-use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 
-/// Group of the envelopes.
-const FLEET_GROUP: &str = "placement.kubernetes-fleet.io";
 /// Maximum number of objects that are listed per AppliedWork.
 const NAMED_OBJECTS: usize = 20;
 /// Maximum length of the list in a condition's message, in bytes. The API accepts 32 KiB.
@@ -42,7 +40,7 @@ impl LeftBehind {
 
 fn words(object: &ResourceIdentifier) -> String {
     // An envelope itself is not placed, and the list does not show its content.
-    let is_envelope = object.group.as_deref() == Some(FLEET_GROUP)
+    let is_envelope = object.group.as_deref() == Some(PLACEMENT_GROUP)
         && ["ResourceEnvelope", "ClusterResourceEnvelope"].contains(&object.kind.as_str());
     let what = if is_envelope { "the content of " } else { "" };
     match &object.namespace {

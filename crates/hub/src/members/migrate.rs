@@ -92,7 +92,7 @@ impl Members {
 
     /// From push to pull, before the change. Runs after the normal reconcile of a cluster in push mode.
     pub(super) async fn await_agent(&self, name: &str) -> Result<Next, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         let waits = match self.prepare(&cluster).await {
@@ -124,7 +124,7 @@ impl Members {
 
     /// From push to pull, after the change. Runs after the normal reconcile of a cluster in pull mode.
     pub(super) async fn end_push(&self, name: &str) -> Result<Next, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         // Delivery needs the connection to move objects there.
@@ -163,11 +163,7 @@ impl Members {
                 Revoked::Stays(problem) => left = Some(rights_stay(&problem)),
             }
             self.revocations.remove(name);
-            self.disconnect(name);
-            if let Some(secret) = self.secret_of(name) {
-                self.writer.delete(&*secret).await?;
-                self.world.secrets.observe_deleted(&secret);
-            }
+            self.delete_credentials(name).await?;
         }
         self.migrated(&cluster, left.as_deref()).await
     }
@@ -182,7 +178,7 @@ impl Members {
             && !self.is_silent(&name)
         {
             self.process_pull(Arc::clone(cluster)).await?;
-            let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(&name)) else {
+            let Some(cluster) = self.world.cluster(&name) else {
                 return Ok(Next::Event);
             };
             let message = format!("The agent keeps delivering while the hub waits for {left}");
@@ -192,7 +188,7 @@ impl Members {
             && !stated
         {
             self.process_pull(Arc::clone(cluster)).await?;
-            let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(&name)) else {
+            let Some(cluster) = self.world.cluster(&name) else {
                 return Ok(Next::Event);
             };
             let message = format!(
@@ -212,7 +208,7 @@ impl Members {
 
     /// From pull to push, after the change. Runs after the normal reconcile of a cluster in push mode.
     pub(super) async fn end_pull(&self, name: &str) -> Result<Next, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         let member = self.get(name);

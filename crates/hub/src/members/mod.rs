@@ -214,7 +214,7 @@ impl Members {
 
     /// Whether a cluster has stopped answering, or its agent has stopped reporting.
     fn is_unreachable(&self, name: &str) -> bool {
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let cluster = self.world.cluster(name);
         cluster.is_some_and(|cluster| self.is_silent_one(&cluster))
     }
 
@@ -244,7 +244,7 @@ impl Members {
     }
 
     async fn process(&self, name: &str) -> Result<Next, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             let known = self.agents.remove(name).is_some();
             if self.disconnect(name).is_some() || known {
                 self.forget_series(name);

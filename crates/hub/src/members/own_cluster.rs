@@ -12,7 +12,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 use windlass_member::claim::Elsewhere;
 
@@ -24,7 +24,7 @@ impl Members {
     /// Why nothing is delivered to or removed from a member, if it is the hub's own cluster. This costs one request
     /// per process for a member with an agent, and none for others.
     pub(crate) async fn own_cluster(&self, name: &str) -> Result<Option<Elsewhere>, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             return Ok(None);
         };
         let is_own = self.is_marked_as_own(&cluster) || self.has_agent_here(&cluster).await?;

@@ -14,21 +14,20 @@ use k8s_openapi::ByteString;
 use kube::Resource;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
-use windlass_api::member::{AgentStatus, MemberCluster};
+use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::profile::{
     AccessCluster, AccessProvider, CLUSTER_MANAGER, CLUSTER_MANAGER_LABEL, CONTROL_PLANE_HEALTHY,
     ClusterManager, ClusterProfile, ClusterProfileSpec, ClusterProfileStatus, ClusterVersion,
 };
-use windlass_plan::cluster::MEMBER_AGENT;
-use windlass_status::conditions::{NewCondition, find, set, status};
+use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 
-use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION};
+use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION, agent_of, conditions_of};
 
 /// Whether a cluster should have a profile: it has joined, and is not leaving.
 #[must_use]
 pub fn is_wanted(cluster: &MemberCluster) -> bool {
-    cluster.metadata.deletion_timestamp.is_none() && is_true(cluster, "Joined")
+    cluster.metadata.deletion_timestamp.is_none() && is_true(conditions_of(cluster), "Joined")
 }
 
 /// Whether a profile belongs to a fleet, and not to another manager.
@@ -74,7 +73,7 @@ pub fn desired_status(
 ) -> Option<ClusterProfileStatus> {
     let previous = live.status.clone().unwrap_or_default();
     let mut next = previous.clone();
-    if is_true(cluster, COLLECTED) {
+    if is_true(conditions_of(cluster), COLLECTED) {
         facts(cluster, &mut next);
     }
     let (health, reason, message) = health(cluster, silent);
@@ -155,20 +154,6 @@ fn health(cluster: &MemberCluster, silent: bool) -> (Status, &'static str, &'sta
             "The cluster's API server is healthy",
         ),
     }
-}
-
-/// The member agent's report.
-pub(super) fn agent_of(cluster: &MemberCluster) -> Option<&AgentStatus> {
-    let agents = cluster.status.as_ref()?.agent_status.as_ref()?;
-    agents.iter().find(|agent| agent.type_ == MEMBER_AGENT)
-}
-
-fn is_true(cluster: &MemberCluster, type_: &str) -> bool {
-    let list = cluster
-        .status
-        .as_ref()
-        .and_then(|status| status.conditions.as_deref());
-    find(list.unwrap_or_default(), type_).is_some_and(|condition| status(condition) == Status::True)
 }
 
 #[cfg(test)]

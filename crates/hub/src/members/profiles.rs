@@ -63,7 +63,7 @@ impl Profiles {
     /// Updates the profile of a cluster. Returns when to retry after a failure. `silent`: the cluster sends no
     /// heartbeats. Errors are only logged, because a profile must not block its cluster.
     pub async fn sync(&self, name: &str, silent: bool) -> Option<Duration> {
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let cluster = self.world.cluster(name);
         let Some(profiles) = self
             .watch
             .lock()
@@ -143,7 +143,7 @@ impl Profiles {
             self.writer.delete(live).await?;
             profiles.observe_deleted(live);
         }
-        match self.world.clusters.get(&ObjectKey::cluster(name)) {
+        match self.world.cluster(name) {
             Some(cluster) => self.unblock(&cluster).await,
             None => Ok(()),
         }
@@ -170,7 +170,7 @@ impl Members {
     }
 
     pub(super) fn is_leaving(&self, name: &str) -> bool {
-        let cluster = self.world.clusters.get(&ObjectKey::cluster(name));
+        let cluster = self.world.cluster(name);
         cluster.is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_some())
     }
 }

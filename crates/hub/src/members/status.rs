@@ -119,7 +119,7 @@ pub fn desired(
     properties(&mut next, facts, now);
     usage(&mut next, facts, now);
     // The heartbeat has its own interval, and is also written with any other change.
-    let stale = agent_of(&previous)
+    let stale = agent_of(cluster)
         .and_then(|agent| agent.last_received_heartbeat.as_ref())
         .is_none_or(|last| {
             let age =
@@ -129,31 +129,26 @@ pub fn desired(
                     .last_contact
                     .is_some_and(|contact| contact.duration_since(last.0) >= age)
         });
-    if stale || next != previous {
-        let agent = next
-            .agent_status
-            .iter_mut()
-            .flatten()
-            .find(|agent| agent.type_ == MEMBER_AGENT);
-        if let (Some(contact), Some(agent)) = (facts.last_contact, agent) {
-            agent.last_received_heartbeat = Some(Time(contact));
-        }
+    if (stale || next != previous)
+        && let (Some(contact), Some(agent)) = (facts.last_contact, agent_mut(&mut next))
+    {
+        agent.last_received_heartbeat = Some(Time(contact));
     }
     (next != previous).then_some(next)
 }
 
 /// Sets conditions in one list.
-fn condition_setter(
+pub(super) fn condition_setter(
     list: &mut Vec<Condition>,
     observed_generation: Option<i64>,
     now: Timestamp,
-) -> impl FnMut(&str, Status, &str, String) {
+) -> impl FnMut(&str, Status, &str, &str) {
     move |type_, status, reason, message| {
         let new = NewCondition {
             type_,
             status,
             reason,
-            message,
+            message: message.to_owned(),
             observed_generation,
         };
         set(list, new, now);
@@ -173,32 +168,25 @@ fn cluster_conditions(
         "ReadyToJoin",
         Status::True,
         "MemberClusterReadyToJoin",
-        "The hub is ready for the cluster".to_owned(),
+        "The hub is ready for the cluster",
     );
     match &facts.credentials {
-        Credentials::Valid(None) => {
+        Credentials::Valid(until) => {
+            let expiry = match until {
+                None => "their expiry date is unknown".to_owned(),
+                Some(until) => format!("the token expires at {until}{}", shortness(*until, now)),
+            };
+            let message = format!("The cluster accepts the credentials; {expiry}");
             put(
                 "CredentialsValid",
                 Status::True,
                 "CredentialsValid",
-                "The cluster accepts the credentials; their expiry date is unknown".to_owned(),
+                &message,
             );
         }
-        Credentials::Valid(Some(until)) => put(
-            "CredentialsValid",
-            Status::True,
-            "CredentialsValid",
-            format!(
-                "The cluster accepts the credentials; the token expires at {until}{}",
-                shortness(*until, now)
-            ),
-        ),
-        Credentials::Invalid(why) => put(
-            "CredentialsValid",
-            Status::False,
-            "CredentialsInvalid",
-            why.clone(),
-        ),
+        Credentials::Invalid(why) => {
+            put("CredentialsValid", Status::False, "CredentialsInvalid", why);
+        }
     }
     match &facts.collection {
         Collection::Pending => {}
@@ -206,14 +194,9 @@ fn cluster_conditions(
             COLLECTED,
             Status::True,
             "PropertiesCollected",
-            "The cluster's properties are up to date".to_owned(),
+            "The cluster's properties are up to date",
         ),
-        Collection::Failed(why) => put(
-            COLLECTED,
-            Status::False,
-            "PropertiesNotCollected",
-            why.clone(),
-        ),
+        Collection::Failed(why) => put(COLLECTED, Status::False, "PropertiesNotCollected", why),
     }
     match facts.healthy {
         Some(true) => {
@@ -221,13 +204,13 @@ fn cluster_conditions(
                 "Joined",
                 Status::True,
                 "MemberClusterJoined",
-                "The cluster has joined".to_owned(),
+                "The cluster has joined",
             );
             put(
                 "Healthy",
                 Status::True,
                 "MemberClusterHealthy",
-                "The cluster answers".to_owned(),
+                "The cluster answers",
             );
         }
         Some(false) => {
@@ -235,14 +218,14 @@ fn cluster_conditions(
                 "Healthy",
                 Status::False,
                 "MemberClusterUnreachable",
-                facts.problem.clone(),
+                &facts.problem,
             );
             if !was_reached {
                 put(
                     "Joined",
                     Status::Unknown,
                     "MemberClusterJoinStateUnknown",
-                    format!("The cluster has not been reached yet: {}", facts.problem),
+                    &format!("The cluster has not been reached yet: {}", facts.problem),
                 );
             }
         }
@@ -258,12 +241,25 @@ fn shortness(until: Timestamp, now: Timestamp) -> &'static str {
     "; if the hub does not run until then, the cluster must join again"
 }
 
-fn agent_of(status: &MemberClusterStatus) -> Option<&AgentStatus> {
+pub(super) fn agent_in(agents: Option<&[AgentStatus]>) -> Option<&AgentStatus> {
+    agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)
+}
+
+/// The entry of the member agent, which has the cluster's health and last heartbeat.
+pub(crate) fn agent_of(cluster: &MemberCluster) -> Option<&AgentStatus> {
+    agent_in(cluster.status.as_ref()?.agent_status.as_deref())
+}
+
+pub(crate) fn agent_mut(status: &mut MemberClusterStatus) -> Option<&mut AgentStatus> {
+    let mut agents = status.agent_status.iter_mut().flatten();
+    agents.find(|agent| agent.type_ == MEMBER_AGENT)
+}
+
+pub(super) fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
+    let status = cluster.status.as_ref();
     status
-        .agent_status
-        .as_ref()?
-        .iter()
-        .find(|agent| agent.type_ == MEMBER_AGENT)
+        .and_then(|s| s.conditions.as_deref())
+        .unwrap_or_default()
 }
 
 /// The conditions that the scheduler reads, in the form in which an agent would report them.
@@ -273,7 +269,7 @@ fn agent_conditions(
     generation: Option<i64>,
     now: Timestamp,
 ) {
-    if facts.healthy.is_none() && agent_of(next).is_none() {
+    if facts.healthy.is_none() && agent_in(next.agent_status.as_deref()).is_none() {
         return;
     }
     let agents = next.agent_status.get_or_insert_default();
@@ -296,13 +292,13 @@ fn agent_conditions(
                 "Joined",
                 Status::True,
                 "InternalMemberClusterJoined",
-                "The cluster has joined".to_owned(),
+                "The cluster has joined",
             );
             put(
                 "Healthy",
                 Status::True,
                 "InternalMemberClusterHealthy",
-                "The cluster answers".to_owned(),
+                "The cluster answers",
             );
         }
         Some(false) => {
@@ -310,7 +306,7 @@ fn agent_conditions(
                 "Healthy",
                 Status::False,
                 "InternalMemberClusterUnhealthy",
-                facts.problem.clone(),
+                &facts.problem,
             );
         }
         None => {}
@@ -386,7 +382,7 @@ pub fn leaving(
     for (type_, reason) in [NOT_READY, ("Joined", how.as_str())] {
         let list = next.conditions.get_or_insert_default();
         let mut put = condition_setter(list, cluster.metadata.generation, now);
-        put(type_, Status::False, reason, message.to_owned());
+        put(type_, Status::False, reason, message);
     }
     (next != previous).then_some(next)
 }
@@ -400,8 +396,7 @@ pub fn leaving_waits(
 ) -> Option<MemberClusterStatus> {
     let mut next = leaving(cluster, Leaving::Left, message, now)?;
     if is_leaving(cluster) == Some(Leaving::LeftBehind) {
-        let old = cluster.status.iter().flat_map(|status| &status.conditions);
-        let previous = old.flatten().find(|condition| condition.type_ == "Joined");
+        let previous = find(conditions_of(cluster), "Joined");
         for condition in next.conditions.iter_mut().flatten() {
             if let Some(previous) = previous.filter(|previous| previous.type_ == condition.type_) {
                 condition.clone_from(previous);
@@ -414,8 +409,7 @@ pub fn leaving_waits(
 /// How a cluster leaves, according to its status.
 #[must_use]
 pub fn is_leaving(cluster: &MemberCluster) -> Option<Leaving> {
-    let list = cluster.status.as_ref()?.conditions.as_deref()?;
-    Leaving::of(&find(list, "Joined")?.reason)
+    Leaving::of(&find(conditions_of(cluster), "Joined")?.reason)
 }
 
 #[cfg(test)]

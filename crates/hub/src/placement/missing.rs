@@ -61,8 +61,7 @@ impl Actor {
     /// Bindings of clusters that somebody has asked to leave. A cluster that does not exist may still be restored.
     fn of_leaving(&self, bindings: &[Arc<Binding>]) -> Vec<Arc<Binding>> {
         let leaves = |binding: &&Arc<Binding>| {
-            let key = ObjectKey::cluster(&binding.spec.target_cluster);
-            let cluster = self.world.clusters.get(&key);
+            let cluster = self.world.cluster(&binding.spec.target_cluster);
             cluster.is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_some())
         };
         bindings.iter().filter(leaves).cloned().collect()

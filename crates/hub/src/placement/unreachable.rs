@@ -27,7 +27,7 @@ impl Actor {
     ) -> BTreeSet<String> {
         let mut missing = self.world.confirmed.missing(placement, bindings);
         missing.retain(|cluster| {
-            let cluster = self.world.clusters.get(&ObjectKey::cluster(cluster));
+            let cluster = self.world.cluster(cluster);
             cluster.is_some_and(|cluster| is_push(&cluster))
         });
         missing

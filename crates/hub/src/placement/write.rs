@@ -133,9 +133,8 @@ impl Actor {
         binding: &Binding,
         cause: Cause,
     ) -> Result<Binding, ApiError> {
-        let key = ObjectKey::cluster(&binding.spec.target_cluster);
         let mut marked = binding.clone();
-        let cluster = self.world.clusters.get(&key);
+        let cluster = self.world.cluster(&binding.spec.target_cluster);
         let Some(cluster) = cluster.filter(|cluster| cluster.metadata.deletion_timestamp.is_none())
         else {
             return Ok(marked);

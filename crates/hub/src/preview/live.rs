@@ -20,7 +20,7 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{Condition, ObjectKey, Time, labels};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
-use windlass_plan::cluster::is_push;
+use windlass_plan::cluster::{MEMBER_AGENT, is_push};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
@@ -44,12 +44,11 @@ use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::api_in;
 use crate::members::facts::heartbeat_every;
+use crate::members::status::{agent_mut, agent_of};
 use crate::select::{Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
-/// Type of the agent entry with the cluster's health.
-const MEMBER_AGENT: &str = "MemberAgent";
 
 /// The desired placement.
 #[derive(Clone)]
@@ -504,8 +503,7 @@ pub fn with_assumed_heartbeats(
         let every = heartbeat_every(&cluster, clusters.len());
         let every = SignedDuration::try_from(every).unwrap_or(SignedDuration::MAX);
         let status = Arc::make_mut(&mut cluster).status.as_mut();
-        let agents = status.and_then(|status| status.agent_status.as_mut());
-        let agent = agents.and_then(|agents| agents.iter_mut().find(|a| a.type_ == MEMBER_AGENT));
+        let agent = status.and_then(agent_mut);
         if let Some(Time(written)) = agent.and_then(|a| a.last_received_heartbeat.as_mut()) {
             let latest = written
                 .checked_add(every)
@@ -533,11 +531,6 @@ fn is_well(cluster: &MemberCluster) -> bool {
     let conditions = conditions.unwrap_or_default();
     let mut healthy = conditions.iter().filter(|c| c.type_ == "Healthy");
     healthy.any(|c| Status::parse(&c.status) == Status::True)
-}
-
-fn agent_of(cluster: &MemberCluster) -> Option<&AgentStatus> {
-    let agents = cluster.status.as_ref()?.agent_status.as_ref()?;
-    agents.iter().find(|agent| agent.type_ == MEMBER_AGENT)
 }
 
 #[cfg(test)]

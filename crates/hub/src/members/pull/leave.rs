@@ -73,7 +73,7 @@ impl Members {
 
     /// Once the agent is gone, deletes what the hub created for it, and then releases the MemberCluster.
     async fn let_go_of_namespace(&self, name: &str) -> Result<Next, ApiError> {
-        let Some(cluster) = self.world.clusters.get(&ObjectKey::cluster(name)) else {
+        let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         let (cluster, namespace) = (&*cluster, names::member_namespace(name));

@@ -19,9 +19,9 @@ use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::{Condition, Time};
-use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 
+use crate::members::status::{agent_in, agent_mut, condition_setter, conditions_of};
 use crate::members::usage::{moved, thousandths};
 
 /// Types of the cluster's own conditions. An agent does not write these.
@@ -90,21 +90,9 @@ fn is_due(previous: &MemberClusterStatus, facts: &Facts<'_>) -> bool {
         return false;
     };
     let every = SignedDuration::try_from(facts.heartbeat_every).unwrap_or(SignedDuration::MAX);
-    agent_of(previous.agent_status.as_deref())
+    agent_in(previous.agent_status.as_deref())
         .and_then(|agent| agent.last_received_heartbeat.as_ref())
         .is_none_or(|last| facts.is_settled && last_heartbeat.duration_since(last.0) >= every)
-}
-
-fn agent_of(agents: Option<&[AgentStatus]>) -> Option<&AgentStatus> {
-    agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)
-}
-
-fn agent_mut(status: &mut MemberClusterStatus) -> Option<&mut AgentStatus> {
-    status
-        .agent_status
-        .iter_mut()
-        .flatten()
-        .find(|agent| agent.type_ == MEMBER_AGENT)
 }
 
 /// Whether the agent reports that it has joined; none if it reports neither. A report that it has left counts only if
@@ -114,7 +102,7 @@ pub fn has_joined(
     report: Option<&InternalMemberClusterStatus>,
     generation: Option<i64>,
 ) -> Option<bool> {
-    let agent = agent_of(report?.agent_status.as_deref())?;
+    let agent = agent_in(report?.agent_status.as_deref())?;
     let joined = find(agent.conditions.as_deref()?, "Joined")?;
     match status(joined) {
         Status::True => Some(true),
@@ -139,28 +127,19 @@ fn own_conditions(
     let still_silent = facts.last_heartbeat.is_none()
         && facts.silent.is_none()
         && healthy.is_some_and(|healthy| healthy.reason == UNREACHABLE);
-    let mut put = |type_, status, reason, message: String| {
-        let new = NewCondition {
-            type_,
-            status,
-            reason,
-            message,
-            observed_generation: generation,
-        };
-        set(list, new, now);
-    };
+    let mut put = condition_setter(list, generation, now);
     match &facts.not_ready {
         None => put(
             "ReadyToJoin",
             Status::True,
             "MemberClusterReadyToJoin",
-            "The hub is ready for the cluster's agent".to_owned(),
+            "The hub is ready for the cluster's agent",
         ),
         Some(why) => put(
             "ReadyToJoin",
             Status::False,
             "MemberClusterNotReadyToJoin",
-            why.clone(),
+            why,
         ),
     }
     let (joined, reason, message) = match has_joined(facts.report, facts.wanted_generation) {
@@ -172,10 +151,10 @@ fn own_conditions(
             "The agent has not reported that it has joined",
         ),
     };
-    put("Joined", joined, reason, message.to_owned());
+    put("Joined", joined, reason, message);
     let agent = facts
         .report
-        .and_then(|report| agent_of(report.agent_status.as_deref()))
+        .and_then(|report| agent_in(report.agent_status.as_deref()))
         .and_then(|agent| agent.conditions.as_deref())
         .and_then(|list| find(list, "Healthy"));
     match (
@@ -187,7 +166,7 @@ fn own_conditions(
             "Healthy",
             Status::False,
             UNREACHABLE,
-            format!(
+            &format!(
                 "The agent has not sent a heartbeat for more than {} s",
                 silent.as_secs()
             ),
@@ -196,19 +175,19 @@ fn own_conditions(
             "Healthy",
             Status::True,
             "MemberClusterHealthy",
-            "The agent reports that the cluster is healthy".to_owned(),
+            "The agent reports that the cluster is healthy",
         ),
         (Some((Status::False, message)), None) => put(
             "Healthy",
             Status::False,
             "MemberClusterUnhealthy",
-            format!("The agent reports: {message}"),
+            &format!("The agent reports: {message}"),
         ),
         (agent, None) if agent.is_some() || had_reported => put(
             "Healthy",
             Status::Unknown,
             "MemberClusterHealthUnknown",
-            "The agent does not report the cluster's health".to_owned(),
+            "The agent does not report the cluster's health",
         ),
         _ => {}
     }
@@ -313,21 +292,13 @@ fn has_moved(old: Option<&ResourceUsage>, new: Option<&ResourceUsage>) -> bool {
 /// Whether an agent has ever reported the cluster's health, according to the written status.
 #[must_use]
 pub fn has_reported(cluster: &MemberCluster) -> bool {
-    let list = cluster
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
-    find(list.unwrap_or_default(), "Healthy").is_some()
+    find(conditions_of(cluster), "Healthy").is_some()
 }
 
 /// Whether the agent has joined, according to the written status.
 #[must_use]
 pub fn is_joined(cluster: &MemberCluster) -> bool {
-    let list = cluster
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
-    is_true(list.unwrap_or_default(), "Joined")
+    is_true(conditions_of(cluster), "Joined")
 }
 
 #[cfg(test)]
