@@ -23,6 +23,7 @@ pub mod mirror;
 pub mod observe;
 pub mod override_snapshots;
 mod own_statuses;
+mod owner;
 pub mod placement;
 pub mod preview;
 pub mod pull;

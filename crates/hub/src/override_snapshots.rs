@@ -11,9 +11,9 @@ use windlass_plan::overrides::plan::{Facts, Fate, plan};
 
 use crate::caches::BY_OVERRIDE;
 use crate::caches::overrides::cached::Cached;
-use crate::caches::overrides::newest::owner_reference;
 use crate::caches::overrides::without_effect::Due;
 use crate::caches::overrides::{BY_PARENT, newest, without_effect};
+use crate::owner::owner_reference;
 use crate::worker::{Next, work};
 use crate::world::World;
 

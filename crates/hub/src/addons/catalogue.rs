@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use futures::stream;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use serde_json::json;
 use windlass_addons::catalogue::{Catalogue, InUse, chart_spec, object_name};
@@ -17,6 +16,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_status::Digest;
 
 use crate::caches::addons::{AddonCaches, BY_REPOSITORY};
+use crate::owner::owner_reference;
 
 /// Maximum number of AddonCharts written at the same time.
 const AT_ONCE: usize = 8;
@@ -143,20 +143,9 @@ fn chart_of(
     if name.len() <= LABEL_LIMIT {
         chart
             .labels_mut()
-            .insert(labels::ADDON_REPOSITORY.to_owned(), name.clone());
+            .insert(labels::ADDON_REPOSITORY.to_owned(), name);
     }
-    chart.metadata.owner_references = Some(vec![OwnerReference {
-        api_version: format!(
-            "{}/{}",
-            windlass_api::addon::GROUP,
-            windlass_api::addon::VERSION
-        ),
-        kind: "AddonRepository".to_owned(),
-        name,
-        uid: repository.uid().unwrap_or_default(),
-        controller: Some(true),
-        block_owner_deletion: Some(true),
-    }]);
+    chart.metadata.owner_references = Some(vec![owner_reference(repository)]);
     chart
 }
 

@@ -7,16 +7,15 @@
 
 use std::sync::Arc;
 
-use kube::core::ApiResource;
 use kube::{Api, ResourceExt};
-use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::addon::Addon;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::removal::{ORPHAN, confirm};
-use windlass_plan::selection::renders::kind_of;
 
 use super::addon::AddonActor;
+use super::envelopes::{resource, unlisted};
 use super::owner::{disown, is_held, is_owned_by};
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
@@ -90,11 +89,7 @@ impl AddonActor {
         placement: Option<&Placement>,
     ) -> Result<(), ApiError> {
         for (namespaced, meta) in self.world.addons.envelopes_of(&addon.name_any()) {
-            let kind = ApiResource::from_gvk(&kind_of(&RenderedEnvelope {
-                namespace: meta.namespace().filter(|_| namespaced),
-                name: meta.name_any(),
-                digest: String::new(),
-            }));
+            let kind = resource(&unlisted(namespaced, &meta));
             let (namespace, name) = (meta.namespace(), meta.name_any());
             let read = self.writer.get_dyn(&kind, namespace.as_deref(), &name);
             let Some(mut live) = read.await? else {

@@ -8,7 +8,7 @@ use futures::StreamExt;
 use futures::stream;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_addons::pack::{Envelope, Mark};
 use windlass_addons::placed::{Outcome, Why};
@@ -20,8 +20,9 @@ use windlass_plan::selection::renders::{content, kind_of};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
-use super::owner::{has_same_name, is_owned_by, owner_of};
+use super::owner::{has_same_name, is_owned_by};
 use crate::caches::addons::Meta;
+use crate::owner::owner_reference;
 
 /// Reason while another object has the name of an envelope.
 pub(super) const CONFLICT: &str = "EnvelopeConflict";
@@ -39,9 +40,8 @@ pub(super) fn list(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
     listed.collect()
 }
 
-fn resource(listed: &RenderedEnvelope) -> ApiResource {
-    let kind: GroupVersionKind = kind_of(listed);
-    ApiResource::from_gvk(&kind)
+pub(super) fn resource(listed: &RenderedEnvelope) -> ApiResource {
+    ApiResource::from_gvk(&kind_of(listed))
 }
 
 fn key_of(listed: &RenderedEnvelope) -> ObjectKey {
@@ -49,6 +49,15 @@ fn key_of(listed: &RenderedEnvelope) -> ObjectKey {
         listed.namespace.as_deref().unwrap_or_default(),
         &listed.name,
     )
+}
+
+/// An existing envelope in the form of the status, without its digest.
+pub(super) fn unlisted(namespaced: bool, meta: &Meta) -> RenderedEnvelope {
+    RenderedEnvelope {
+        namespace: meta.namespace().filter(|_| namespaced),
+        name: meta.name_any(),
+        digest: String::new(),
+    }
 }
 
 /// Whether all envelopes exist and have the expected content.
@@ -233,7 +242,7 @@ pub(super) async fn write(
     let mark = Mark {
         addon: addon.name_any(),
         render,
-        owner: owner_of(addon),
+        owner: owner_reference(addon),
     };
     let writes: Vec<_> = envelopes
         .iter()
@@ -334,15 +343,10 @@ pub(super) async fn prune(
         if is_listed || !is_ours(&meta, addon) || meta.metadata.deletion_timestamp.is_some() {
             continue;
         }
-        let probe = RenderedEnvelope {
-            namespace: namespace.clone().filter(|_| namespaced),
-            name: name.clone(),
-            digest: String::new(),
-        };
         actor
             .writer
             .delete_dyn(
-                &resource(&probe),
+                &resource(&unlisted(namespaced, &meta)),
                 namespace.as_deref(),
                 &name,
                 meta.uid().as_deref(),

@@ -2,19 +2,10 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
-use windlass_api::addon::{self, Addon};
-use windlass_api::labels;
+use windlass_api::addon::Addon;
+use windlass_api::{finalizers, labels};
 
-pub(super) fn owner_of(addon: &Addon) -> OwnerReference {
-    OwnerReference {
-        api_version: format!("{}/{}", addon::GROUP, addon::VERSION),
-        kind: "Addon".to_owned(),
-        name: addon.name_any(),
-        uid: addon.uid().unwrap_or_default(),
-        controller: Some(true),
-        block_owner_deletion: Some(true),
-    }
-}
+use crate::owner::owner_reference;
 
 pub(super) fn is_owned_by<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     let uid = addon.uid();
@@ -24,7 +15,7 @@ pub(super) fn is_owned_by<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
 
 /// Whether an owner is an Addon of the same name: this one or an earlier one.
 pub(super) fn has_same_name(owner: &OwnerReference, addon: &Addon) -> bool {
-    let ours = owner_of(addon);
+    let ours = owner_reference(addon);
     owner.uid == ours.uid
         || (&owner.api_version, &owner.kind, &owner.name)
             == (&ours.api_version, &ours.kind, &ours.name)
@@ -40,6 +31,5 @@ pub(super) fn disown<K: ResourceExt>(object: &mut K, addon: &Addon) {
 
 /// Whether the deletion of an Addon waits for the hub.
 pub(super) fn is_held(addon: &Addon) -> bool {
-    let mut finalizers = addon.finalizers().iter();
-    finalizers.any(|finalizer| finalizer == labels::ADDON_FINALIZER)
+    finalizers::has(addon, labels::ADDON_FINALIZER)
 }

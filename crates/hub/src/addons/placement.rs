@@ -22,8 +22,9 @@ use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
 
-use super::owner::{has_same_name, is_held, is_owned_by, owner_of};
+use super::owner::{has_same_name, is_held, is_owned_by};
 use crate::caches::addons::name_of;
+use crate::owner::owner_reference;
 use crate::world::World;
 
 /// Annotation on a placement that the hub has created for an Addon: digest of what the Addon asked for. A different
@@ -52,14 +53,7 @@ pub(super) async fn ensure(
     };
     let wanted = wanted(addon, &name, inline, envelopes);
     let Some(live) = live else {
-        return match writer.create(&wanted).await {
-            Ok(live) => {
-                world.placements.observe(live);
-                Ok(Ok(()))
-            }
-            Err(ApiError::Rejected(why)) => Ok(Err(rejected(&why))),
-            Err(error) => Err(error),
-        };
+        return observe(world, writer.create(&wanted).await);
     };
     let is_owned = is_owned_by(&*live, addon);
     if !is_owned && !is_left_by(&live, addon) {
@@ -92,7 +86,15 @@ pub(super) async fn ensure(
     changed
         .annotations_mut()
         .extend(wanted.metadata.annotations.unwrap_or_default());
-    match writer.replace(&changed).await {
+    observe(world, writer.replace(&changed).await)
+}
+
+/// Caches the placement that was written, or explains why it was rejected.
+fn observe(
+    world: &World,
+    written: Result<Placement, ApiError>,
+) -> Result<Result<(), Placed>, ApiError> {
+    match written {
         Ok(live) => {
             world.placements.observe(live);
             Ok(Ok(()))
@@ -155,7 +157,7 @@ fn wanted(
         labels::ADDON.to_owned(),
         addon.name_any(),
     )]));
-    placement.metadata.owner_references = Some(vec![owner_of(addon)]);
+    placement.metadata.owner_references = Some(vec![owner_reference(addon)]);
     placement
 }
 

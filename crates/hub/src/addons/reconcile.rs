@@ -101,11 +101,7 @@ impl AddonActor {
         self.world.addons.wanted().forget(name);
         // The content of these envelopes no longer belongs to a render, although the envelopes have not changed.
         for (namespaced, meta) in self.world.addons.envelopes_of(name) {
-            let envelope = RenderedEnvelope {
-                namespace: meta.namespace().filter(|_| namespaced),
-                name: meta.name_any(),
-                digest: String::new(),
-            };
+            let envelope = envelopes::unlisted(namespaced, &meta);
             self.resources.relisted(name, &envelope);
         }
     }

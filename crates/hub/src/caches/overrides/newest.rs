@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::Cache;
@@ -11,6 +10,7 @@ use windlass_plan::overrides::kind::Kind;
 use windlass_plan::overrides::plan::{Facts, Fate, plan};
 
 use super::BY_PARENT;
+use crate::owner::owner_reference;
 
 /// The version that takes effect.
 pub(crate) enum Newest<K: Kind> {
@@ -87,17 +87,6 @@ pub(crate) fn snapshot<K: Kind>(of: &K, index: u64) -> K::Snapshot {
     ]));
     new.meta_mut().owner_references = Some(vec![owner_reference(of)]);
     new
-}
-
-pub(crate) fn owner_reference<K: Resource<DynamicType = ()>>(of: &K) -> OwnerReference {
-    OwnerReference {
-        api_version: K::api_version(&()).into_owned(),
-        kind: K::kind(&()).into_owned(),
-        name: of.name_any(),
-        uid: of.uid().unwrap_or_default(),
-        controller: Some(true),
-        block_owner_deletion: Some(true),
-    }
 }
 
 #[cfg(test)]
