@@ -9,7 +9,7 @@ use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report::ManifestOutcome;
-use windlass_status::conditions::{NewCondition, find};
+use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
 use super::report::Report;
@@ -37,15 +37,7 @@ impl Report<'_> {
             return;
         };
         self.name_in_available(manifests, cause, &message);
-        let condition = NewCondition {
-            type_: WORKLOAD_FAILING,
-            status: Status::True,
-            reason: cause.as_str(),
-            message,
-            observed_generation: self.binding.metadata.generation,
-        };
-        let built = condition.build(self.previous, self.now);
-        self.status.conditions.get_or_insert_default().push(built);
+        self.add(WORKLOAD_FAILING, Status::True, cause.as_str(), message);
     }
 
     /// An object's result with its diagnosis. A cause replaces the number of available replicas, which changes with

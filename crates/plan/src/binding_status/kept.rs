@@ -5,9 +5,9 @@ use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::scoped::Binding;
-use windlass_api::{Condition, ObjectKey, labels};
+use windlass_api::{ObjectKey, labels};
 use windlass_render::revision::{Kept, Record, Unknown};
-use windlass_status::conditions::{NewCondition, find};
+use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
 
 use super::refused::UNCHANGED;
@@ -123,15 +123,8 @@ impl Report<'_> {
     pub fn version_kept(&mut self, kept: &Kept, message: String) {
         self.sync_kept(message);
         self.status.kept_version = Some(kept.record.clone());
-        let condition = NewCondition {
-            type_: VERSION_KEPT,
-            status: Status::True,
-            reason: reason_of(kept.why),
-            message: format!("The cluster keeps what it records as {}", kept.record),
-            observed_generation: self.binding.metadata.generation,
-        };
-        let built: Condition = condition.build(self.previous, self.now);
-        self.status.conditions.get_or_insert_default().push(built);
+        let message = format!("The cluster keeps what it records as {}", kept.record);
+        self.add(VERSION_KEPT, Status::True, reason_of(kept.why), message);
     }
 }
 

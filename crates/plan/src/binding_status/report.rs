@@ -60,12 +60,12 @@ impl Report<'_> {
         reason: BindingReason,
         message: impl Into<String>,
     ) {
-        self.add(stage, status, reason.as_str(), message.into());
+        self.add(stage.as_str(), status, reason.as_str(), message.into());
     }
 
-    fn add(&mut self, stage: Stage, status: Status, reason: &str, message: String) {
+    pub(super) fn add(&mut self, type_: &str, status: Status, reason: &str, message: String) {
         let condition = NewCondition {
-            type_: stage.as_str(),
+            type_,
             status,
             reason,
             message,
@@ -120,7 +120,12 @@ impl Report<'_> {
             RemovalWait::Routine(message) => (REMOVAL_IN_PROGRESS, message),
             RemovalWait::Blocked(message) => (BindingReason::SyncWorkFailed.as_str(), message),
         };
-        self.add(Stage::WorkSynchronized, Status::False, reason, message);
+        self.add(
+            Stage::WorkSynchronized.as_str(),
+            Status::False,
+            reason,
+            message,
+        );
     }
 
     /// Reports that the spec has been sent to the cluster. Other conditions report the result.

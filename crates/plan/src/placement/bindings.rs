@@ -19,11 +19,10 @@ use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
 use windlass_status::assignment::Assignment;
-use windlass_status::defaults::{EffectiveApply, EffectiveRolling, rollout_type};
+use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
 use windlass_status::ready;
-use windlass_status::ready::classify;
 
 use super::picture::Picture;
 use super::protection::holds_deselected;
@@ -404,12 +403,10 @@ pub fn apply_strategy(strategy: Option<&RolloutStrategy>) -> ApplyStrategy {
 }
 
 fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
-    let now = inputs.picture.now;
     let config = inputs
         .picture
         .strategy()
         .and_then(|strategy| strategy.rolling_update.as_ref());
-    let period = EffectiveRolling::of(config).unavailable_period;
     let apply = apply_strategy(inputs.picture.strategy());
     let names: Vec<String> = wanted
         .iter()
@@ -422,9 +419,7 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
         .filter(|(binding, _)| !binding.gone)
         // Such a binding is never removed, so it must not use up the room of the clusters that replace it.
         .filter(|(binding, _)| !holds_deselected(&inputs.picture.placement, &binding.next))
-        .map(|(binding, name)| {
-            rollout_binding(inputs, &apply, &mut digests, (binding, name), period, now)
-        })
+        .map(|(binding, name)| rollout_binding(inputs, &apply, &mut digests, (binding, name)))
         .collect();
     let view = RollingView {
         bindings: &bindings,
@@ -432,7 +427,7 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
     };
-    plan_rolling(&view, now)
+    plan_rolling(&view, inputs.picture.now)
 }
 
 /// A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its turn.
@@ -452,18 +447,10 @@ fn rollout_binding<'a>(
     apply: &ApplyStrategy,
     digests: &mut Digests,
     (binding, name): (&'a Wanted, &'a str),
-    period: jiff::SignedDuration,
-    now: Timestamp,
 ) -> RolloutBinding<'a> {
     let spec = &binding.next.spec;
-    let mut digest = |binding| {
-        digests.of(
-            binding,
-            &inputs.picture.groups,
-            inputs.desired.latest,
-            &inputs.picture.overrides,
-        )
-    };
+    let (picture, latest) = (inputs.picture, inputs.desired.latest);
+    let mut digest = |binding| digests.of(binding, &picture.groups, latest, &picture.overrides);
     // The binding on the API server asks for the same: the scheduler's decision does not change it.
     let current = digest(&binding.next);
     // The desired state of the binding. Its status does not matter here.
@@ -472,29 +459,15 @@ fn rollout_binding<'a>(
         spec: spec.clone(),
         status: None,
     };
-    retarget(
-        inputs.desired.latest,
-        &inputs.picture.overrides,
-        apply,
-        &mut target,
-    );
+    retarget(latest, &picture.overrides, apply, &mut target);
     let same_content = current.is_some() && current == digest(&target);
     let same_leave = permission::granted(&binding.next) == permission::granted(&target);
     let (has, wanted) = (Assignment::of(spec), Assignment::of(&target.spec));
     let same_objects = has.snapshot == wanted.snapshot && has.overrides == wanted.overrides;
     let quiet = windlass_rollout::touches_no_object(spec.apply_strategy.as_ref(), Some(apply));
-    let unreachable = inputs.picture.is_unknown(&spec.target_cluster);
     let readiness = match &binding.live {
         // The status describes the spec that the API server has.
-        Some(live) => {
-            let facts = ready::Facts {
-                binding: live,
-                desired_digest: current,
-                unreachable,
-                unavailable_period: period,
-            };
-            kept::readiness(live, classify(&facts, now))
-        }
+        Some(live) => kept::readiness(live, picture.classify(live, current)),
         None => ready::Readiness::InProgress,
     };
     // A binding with an outdated status may still be serving, so its removal counts against the budget.
@@ -505,7 +478,7 @@ fn rollout_binding<'a>(
         readiness
     };
     // New content must not be rolled out with an old override once the hub has seen the new override.
-    let waits = inputs.picture.overrides.waits(spec);
+    let waits = picture.overrides.waits(spec);
     RolloutBinding {
         name,
         cluster: &spec.target_cluster,

@@ -11,12 +11,12 @@ use windlass_api::scoped::Binding;
 use windlass_rollout::{
     EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Readiness, plan_evictions,
 };
-use windlass_status::defaults::{EffectiveApply, EffectiveRolling};
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::freshness;
 use windlass_status::freshness::Freshness;
-use windlass_status::ready::classify;
-use windlass_status::{freshness, ready};
 
 use super::bindings::Digests;
+use super::open::OpenEvictions;
 use super::picture::Picture;
 use crate::snapshots::LatestSnapshot;
 
@@ -28,7 +28,7 @@ pub fn plan(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
         return EvictionPlan::default();
     }
     if picture.placement.metadata.deletion_timestamp.is_some() {
-        return decide(EvictionTarget::Deleting, &[], picture);
+        return decide(EvictionTarget::Deleting, &[], open, picture.now);
     }
     let uids: Vec<String> = picture
         .bindings
@@ -43,20 +43,17 @@ pub fn plan(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
         .map(|(binding, uid)| view(picture, latest, &mut digests, (binding, uid)))
         .collect();
     let target = EvictionTarget::Stays(picture.policy());
-    decide(target, &views, picture)
+    decide(target, &views, open, picture.now)
 }
 
 /// For evictions of a placement that does not exist.
 #[must_use]
 pub fn of_missing(evictions: &[Arc<Eviction>], now: Timestamp) -> EvictionPlan {
-    let evictions: Vec<&Eviction> = evictions.iter().map(|eviction| &**eviction).collect();
-    let view = EvictionView {
-        placement: EvictionTarget::Missing,
-        bindings: &[],
-        budget: None,
-        evictions: &evictions,
+    let open = OpenEvictions {
+        all: evictions.to_vec(),
+        ..OpenEvictions::default()
     };
-    plan_evictions(&view, now)
+    decide(EvictionTarget::Missing, &[], &open, now)
 }
 
 /// Whether the plan has consequences that can't be undone: a binding is deleted, or an eviction is rejected.
@@ -69,9 +66,9 @@ pub fn is_final(plan: &EvictionPlan) -> bool {
 fn decide(
     placement: EvictionTarget<'_>,
     bindings: &[EvictionBinding<'_>],
-    picture: &Picture,
+    open: &OpenEvictions,
+    now: Timestamp,
 ) -> EvictionPlan {
-    let open = &picture.evictions;
     let evictions: Vec<&Eviction> = open.all.iter().map(|eviction| &**eviction).collect();
     let view = EvictionView {
         placement,
@@ -79,7 +76,7 @@ fn decide(
         budget: open.budget.as_deref().map(|budget| &budget.spec),
         evictions: &evictions,
     };
-    plan_evictions(&view, picture.now)
+    plan_evictions(&view, now)
 }
 
 /// The state of a binding, relative to the content that it was last given.
@@ -90,15 +87,7 @@ fn view<'a>(
     (binding, uid): (&'a Binding, &'a str),
 ) -> EvictionBinding<'a> {
     let spec = &binding.spec;
-    let rolling = picture.strategy();
-    let rolling = rolling.and_then(|strategy| strategy.rolling_update.as_ref());
     let digest = digests.of(binding, &picture.groups, latest, &picture.overrides);
-    let facts = ready::Facts {
-        binding,
-        desired_digest: digest,
-        unreachable: picture.is_unknown(&spec.target_cluster),
-        unavailable_period: EffectiveRolling::of(rolling).unavailable_period,
-    };
     let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
     let fresh = Freshness::of(binding, digest);
     let reported = freshness::condition(binding, fresh, Stage::DiffReported).is_some();
@@ -111,7 +100,7 @@ fn view<'a>(
         // The watch may not have reported the hub's own deletions yet.
         deleting: binding.metadata.deletion_timestamp.is_some()
             || picture.evictions.evicted.contains(uid),
-        readiness: Readiness::of(classify(&facts, picture.now), reports_diff),
+        readiness: Readiness::of(picture.classify(binding, digest), reports_diff),
         diff_reported: reports_diff && reported,
     }
 }

@@ -11,8 +11,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::{PlacementPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot};
 use windlass_render::manifest::Manifest;
-use windlass_status::defaults::rollout_type;
+use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::digest::Digest;
+use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::open::{OpenEvictions, OpenRun};
 use crate::content::Content;
@@ -176,6 +177,18 @@ impl Picture {
     #[must_use]
     pub fn is_unknown(&self, cluster: &str) -> bool {
         self.unreachable.contains(cluster) || self.unanswered.contains(cluster)
+    }
+
+    /// Whether a binding is ready with the content that has this digest, by the placement's rolling update settings.
+    pub(super) fn classify(&self, binding: &Binding, desired_digest: Option<Digest>) -> Readiness {
+        let rolling = self.strategy().and_then(|all| all.rolling_update.as_ref());
+        let facts = Facts {
+            binding,
+            desired_digest,
+            unreachable: self.is_unknown(&binding.spec.target_cluster),
+            unavailable_period: EffectiveRolling::of(rolling).unavailable_period,
+        };
+        classify(&facts, self.now)
     }
 
     /// Whether others control the rollout.

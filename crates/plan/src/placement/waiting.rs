@@ -41,14 +41,15 @@ fn held(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
 
 /// The condition that reports what the deletion of a placement waits for.
 pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition<'static> {
+    let condition = |reason, message| NewCondition {
+        type_: placement_deleting(Scope::of(placement)),
+        status: Status::True,
+        reason,
+        message,
+        observed_generation: placement.metadata.generation,
+    };
     if is_protected(placement) {
-        return NewCondition {
-            type_: placement_deleting(Scope::of(placement)),
-            status: Status::True,
-            reason: DELETION_PROTECTED,
-            message: held(placement, bindings),
-            observed_generation: placement.metadata.generation,
-        };
+        return condition(DELETION_PROTECTED, held(placement, bindings));
     }
     let waits: BTreeMap<&str, &str> = bindings
         .iter()
@@ -77,13 +78,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
     } else {
         "WaitingForClusters"
     };
-    NewCondition {
-        type_: placement_deleting(Scope::of(placement)),
-        status: Status::True,
-        reason,
-        message,
-        observed_generation: placement.metadata.generation,
-    }
+    condition(reason, message)
 }
 
 /// Whether a removal is in its normal course: the deletion of the objects was requested, and nothing blocks it.

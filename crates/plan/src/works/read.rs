@@ -42,6 +42,7 @@ const UNTRACKED: [&str; 2] = [
     "WorkNotTrackable",
     "SomeManifestsAreNotAvailabilityTrackable",
 ];
+const UNREPORTED: &str = "not reported by the agent yet";
 
 /// A Work that the binding needs.
 #[derive(Clone, Copy, Debug)]
@@ -115,72 +116,43 @@ fn read_applied(seen: &[Seen<'_>]) -> Reading {
     let mut reading = Reading::default();
     let states = states(seen, Stage::Applied);
     reading.is_complete = !states.contains(&WorkState::Missing);
-    if let Some(message) = worst(seen, &states, WorkState::Bad, "not applied") {
-        reading.failed = failed(seen, &[Stage::Applied, Stage::Available]);
-        reading.drifted = drifted(seen);
-        reading.diffed = diffed(seen);
-        let message = detail(&reading.failed, message, "applied");
-        reading.add_condition(
-            Stage::Applied,
-            Status::False,
-            Reason::NotAllWorkHaveBeenApplied,
-            message,
-        );
-        return reading;
+    let (status, reason, message) =
+        if let Some(message) = worst(seen, &states, WorkState::Bad, "not applied") {
+            reading.failed = failed(seen, &[Stage::Applied, Stage::Available]);
+            reading.drifted = drifted(seen);
+            reading.diffed = diffed(seen);
+            let message = detail(&reading.failed, message, "applied");
+            (Status::False, Reason::NotAllWorkHaveBeenApplied, message)
+        } else if let Some(message) = worst(seen, &states, WorkState::Missing, UNREPORTED) {
+            (Status::False, Reason::ApplyInProgress, message)
+        } else {
+            reading.drifted = drifted(seen);
+            let message = format!(
+                "{}{} applied",
+                text::agree(seen.len(), "", "All "),
+                text::count_are(seen.len(), "Work")
+            );
+            (Status::True, Reason::AllWorkHaveBeenApplied, message)
+        };
+    reading.add_condition(Stage::Applied, status, reason, message);
+    if status == Status::True {
+        let (status, reason, message) = available(seen, &mut reading);
+        reading.add_condition(Stage::Available, status, reason, message);
     }
-    if let Some(message) = worst(
-        seen,
-        &states,
-        WorkState::Missing,
-        "not reported by the agent yet",
-    ) {
-        reading.add_condition(
-            Stage::Applied,
-            Status::False,
-            Reason::ApplyInProgress,
-            message,
-        );
-        return reading;
-    }
-    let message = format!(
-        "{}{} applied",
-        text::agree(seen.len(), "", "All "),
-        text::count_are(seen.len(), "Work")
-    );
-    reading.add_condition(
-        Stage::Applied,
-        Status::True,
-        Reason::AllWorkHaveBeenApplied,
-        message,
-    );
-    reading.drifted = drifted(seen);
-    available(seen, &mut reading);
     reading
 }
 
-fn available(seen: &[Seen<'_>], reading: &mut Reading) {
+fn available(seen: &[Seen<'_>], reading: &mut Reading) -> (Status, Reason, String) {
     let states = states(seen, Stage::Available);
     if let Some(message) = worst(seen, &states, WorkState::Bad, "not available") {
         reading.failed = failed(seen, &[Stage::Available]);
         let message = detail(&reading.failed, message, "available");
-        reading.add_condition(
-            Stage::Available,
-            Status::False,
-            Reason::NotAllWorkAreAvailable,
-            message,
-        );
-        return;
+        return (Status::False, Reason::NotAllWorkAreAvailable, message);
     }
     let text = "applied, but their availability is not reported yet";
     if let Some(message) = worst(seen, &states, WorkState::Missing, text) {
         reading.is_complete = false;
-        reading.add_condition(
-            Stage::Available,
-            Status::False,
-            Reason::NotAllWorkAreAvailable,
-            message,
-        );
-        return;
+        return (Status::False, Reason::NotAllWorkAreAvailable, message);
     }
     let untracked = seen.iter().find(|work| {
         work.condition(Stage::Available)
@@ -199,7 +171,7 @@ fn available(seen: &[Seen<'_>], reading: &mut Reading) {
             "All objects are available".to_owned(),
         ),
     };
-    reading.add_condition(Stage::Available, Status::True, reason, message);
+    (Status::True, reason, message)
 }
 
 fn read_diffs(seen: &[Seen<'_>]) -> Reading {
@@ -213,12 +185,7 @@ fn read_diffs(seen: &[Seen<'_>]) -> Reading {
             let failed = failed(seen, &[Stage::DiffReported]);
             let message = detail(&failed, message, "compared");
             (Status::False, Reason::NotAllWorkHaveDiffReported, message)
-        } else if let Some(message) = worst(
-            seen,
-            &states,
-            WorkState::Missing,
-            "not reported by the agent yet",
-        ) {
+        } else if let Some(message) = worst(seen, &states, WorkState::Missing, UNREPORTED) {
             (Status::False, Reason::DiffReportInProgress, message)
         } else {
             reading.diffed = diffed(seen);
