@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use kube::{Api, ResourceExt};
+use kube::ResourceExt;
 use windlass_api::addon::Addon;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
@@ -18,7 +18,7 @@ use super::addon::AddonActor;
 use super::envelopes::{resource, unlisted};
 use super::owner::{disown, is_held, is_owned_by};
 use crate::caches::addons::name_of;
-use crate::caches::scoped::api_in;
+use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
 
 impl AddonActor {
@@ -77,8 +77,7 @@ impl AddonActor {
         if let Some(known) = self.world.placements.get(&ObjectKey::cluster(&name)) {
             return Ok(Some(Placement::clone(&known)));
         }
-        let api: Api<Placement> = api_in(self.writer.client().clone(), "");
-        api.get_opt(&name).await.map_err(ApiError::from_kube)
+        get_live(self.writer.client(), "", &name).await
     }
 
     /// Removes the owner references to an Addon, so that the next Addon of that name can take over its envelopes and

@@ -9,7 +9,7 @@ use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Scope;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
+use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Unreadable};
 
 /// An object of a kind that exists in both scopes.
 pub trait Scoped:
@@ -41,6 +41,16 @@ pub fn api_in<K: Scoped>(client: Client, namespace: &str) -> Api<K> {
         scope @ Scope::Cluster => Api::all_with(client, &scope),
         scope @ Scope::Namespaced => Api::namespaced_with(client, namespace, &scope),
     }
+}
+
+/// Reads an object from the API server.
+pub(crate) async fn get_live<K: Scoped>(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> Result<Option<K>, ApiError> {
+    let api: Api<K> = api_in(client.clone(), namespace);
+    api.get_opt(name).await.map_err(ApiError::from_kube)
 }
 
 fn parse_key(text: String) -> ObjectKey {

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::profile::{CLUSTER_PROFILE_CRD, ClusterProfile};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, Cache, Change, Writer, clock};
 use windlass_status::digest::Digest;
 
@@ -151,8 +151,7 @@ impl Profiles {
 
     /// Removes the finalizer with which another implementation waits for the deletion of the profile.
     async fn unblock(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
-        let is_it = |finalizer: &String| finalizer == labels::PROFILE_FINALIZER;
-        if !cluster.finalizers().iter().any(is_it) || !self.writer.gate().is_open() {
+        if !finalizers::has(cluster, labels::PROFILE_FINALIZER) || !self.writer.gate().is_open() {
             return Ok(());
         }
         let its = [labels::PROFILE_FINALIZER];

@@ -8,7 +8,7 @@ use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::clock::Instant;
-use windlass_status::conditions::{find, status};
+use windlass_status::conditions::is_true;
 use windlass_status::defaults::rollout_type;
 
 use super::summary::Summary;
@@ -40,9 +40,7 @@ impl PlacementFacts {
         let strategy = rollout_type(placement.spec.strategy.as_ref());
         let scope = Scope::of(placement);
         let conditions = stated.conditions.as_deref().unwrap_or_default();
-        let is_true = |type_: &str| {
-            find(conditions, type_).is_some_and(|condition| status(condition) == Status::True)
-        };
+        let is_true = |type_: &str| is_true(conditions, type_);
         Self {
             index,
             latest: index.filter(|_| strategy == RolloutStrategyType::RollingUpdate),

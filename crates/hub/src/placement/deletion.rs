@@ -30,7 +30,7 @@ use windlass_status::transitions::{DELETION_PROTECTED, Transition};
 
 use super::actor::Actor;
 use crate::caches::BY_PLACEMENT;
-use crate::caches::scoped::api_in;
+use crate::caches::scoped::{api_in, get_live};
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::observe::actors::kept;
 use crate::worker::Next;
@@ -178,8 +178,8 @@ impl Actor {
             return Ok(false);
         };
         // The watch of policy snapshots may lag behind that of placements.
-        let api: Api<PolicySnapshot> = api_in(self.writer.client().clone(), &key.namespace);
-        let live = api.get_opt(&latest).await.map_err(ApiError::from_kube)?;
+        let live =
+            get_live::<PolicySnapshot>(self.writer.client(), &key.namespace, &latest).await?;
         Ok(live.is_some_and(|policy| policy.owner_references().is_empty()))
     }
 

@@ -4,14 +4,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::{Api, Resource, ResourceExt};
+use kube::{Resource, ResourceExt};
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::names::{is_name, master_snapshot};
 use windlass_api::run::UpdateRunStatus;
-use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{Scope, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::placement::history::overrides_for;
 use windlass_plan::placement::open::OpenRun;
@@ -24,7 +24,7 @@ use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, until};
 use super::state::State;
-use crate::caches::scoped::api_in;
+use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, missing_field};
 
 impl Actor {
@@ -98,14 +98,12 @@ impl Actor {
     }
 
     async fn strategy_of(&self, run: &UpdateRun) -> Result<Option<UpdateStrategy>, ApiError> {
-        if !is_name(&run.spec.staged_rollout_strategy_name) {
+        let name = &run.spec.staged_rollout_strategy_name;
+        if !is_name(name) {
             return Ok(None);
         }
         let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-        let api = api_in::<UpdateStrategy>(self.writer.client().clone(), namespace);
-        api.get_opt(&run.spec.staged_rollout_strategy_name)
-            .await
-            .map_err(ApiError::from_kube)
+        get_live(self.writer.client(), namespace, name).await
     }
 
     /// Writes everything that must be written before bindings change, in order. It uses the approval requests in the
@@ -133,8 +131,7 @@ impl Actor {
                 // The next reconcile finds out to which run it belongs.
                 Err(error @ ApiError::AlreadyExists(_)) => {
                     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-                    let api: Api<ApprovalRequest> = api_in(self.writer.client().clone(), namespace);
-                    let known = api.get_opt(&ask.name).await.map_err(ApiError::from_kube)?;
+                    let known = get_live(self.writer.client(), namespace, &ask.name).await?;
                     known.ok_or(error)?
                 }
                 Err(error) => return Err(error),
@@ -151,7 +148,7 @@ impl Actor {
                 message: "The approval was accepted and can't be withdrawn".to_owned(),
                 observed_generation: approved.metadata.generation,
             };
-            let now = windlass_cluster::clock::now();
+            let now = clock::now();
             windlass_status::conditions::set(list.get_or_insert_default(), new, now);
             let own = &self.world.queues.own;
             let _own = accepted
@@ -219,7 +216,7 @@ impl Actor {
     /// Ends the runs of a placement that has been deleted or is being deleted.
     pub(super) async fn end_runs(&self, placement: &ObjectKey, why: &str) -> Result<(), ApiError> {
         for run in self.world.runs.open(placement) {
-            let now = windlass_cluster::clock::now();
+            let now = clock::now();
             self.put_run_status(&run, ended(&run, why, now)).await?;
         }
         Ok(())
@@ -230,7 +227,7 @@ impl Actor {
         &self,
         placement: &ObjectKey,
     ) -> Result<Option<Duration>, ApiError> {
-        let now = windlass_cluster::clock::now();
+        let now = clock::now();
         let why = format!("placement {} does not exist", placement.name);
         let mut again = None;
         for run in self.world.runs.open(placement) {

@@ -4,16 +4,13 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Scope, Snapshot, SnapshotMeta};
+use windlass_cluster::{ApiError, Writer};
 use windlass_plan::snapshots::meta_of;
 use windlass_render::manifest::Manifest;
 
 /// Adds to the API server's rejection of a snapshot what a user needs to fix it: its largest object.
 #[must_use]
-pub fn refused(
-    snapshot: &Snapshot,
-    error: windlass_cluster::ApiError,
-) -> windlass_cluster::ApiError {
-    use windlass_cluster::ApiError;
+pub fn refused(snapshot: &Snapshot, error: ApiError) -> ApiError {
     let ApiError::Rejected(why) = error else {
         return error;
     };
@@ -40,12 +37,12 @@ pub fn refused(
 /// meantime.
 ///
 /// # Errors
-/// See [`windlass_cluster::ApiError`].
+/// See [`ApiError`].
 pub async fn relabel(
-    writer: &windlass_cluster::Writer,
+    writer: &Writer,
     snapshot: &SnapshotMeta,
     latest: bool,
-) -> Result<SnapshotMeta, windlass_cluster::ApiError> {
+) -> Result<SnapshotMeta, ApiError> {
     mark(
         writer,
         snapshot,
@@ -58,21 +55,20 @@ pub async fn relabel(
 /// Records that a binding refers to a master.
 ///
 /// # Errors
-/// See [`windlass_cluster::ApiError`].
+/// See [`ApiError`].
 pub async fn note_rolled_out(
-    writer: &windlass_cluster::Writer,
+    writer: &Writer,
     snapshot: &SnapshotMeta,
-) -> Result<SnapshotMeta, windlass_cluster::ApiError> {
+) -> Result<SnapshotMeta, ApiError> {
     mark(writer, snapshot, ("annotations", labels::ROLLED_OUT), true).await
 }
 
 async fn mark(
-    writer: &windlass_cluster::Writer,
+    writer: &Writer,
     snapshot: &SnapshotMeta,
     (field, key): (&str, &str),
     value: bool,
-) -> Result<SnapshotMeta, windlass_cluster::ApiError> {
-    use windlass_cluster::ApiError;
+) -> Result<SnapshotMeta, ApiError> {
     let kind = kube::core::ApiResource::erase::<Snapshot>(&Scope::of(snapshot));
     let path = format!("/metadata/{field}/{}", key.replace('/', "~1"));
     let patch = serde_json::from_value(serde_json::json!([

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use serde::Serialize;
-use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
@@ -17,6 +16,7 @@ use windlass_plan::removal;
 use windlass_plan::removal::Fate;
 
 use super::HubState;
+use super::simulate::holds;
 
 /// The deletion of a placement.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -109,7 +109,7 @@ fn leaving(
     let cluster = &binding.spec.target_cluster;
     let member = members.get(cluster.as_str()).copied();
     let outcome = match member {
-        _ if never_held(binding) => Outcome::Nothing,
+        _ if !holds(binding) => Outcome::Nothing,
         None => Outcome::Nothing,
         Some(member) => match removal::fate(member, Some(&live.picture.placement), binding) {
             Fate::Removed(RemovalMode::Placement | RemovalMode::Purge) => Outcome::Removed,
@@ -131,9 +131,4 @@ fn leaving(
         outcome,
         waits_for,
     }
-}
-
-/// Whether nothing was ever delivered for the binding.
-fn never_held(binding: &Binding) -> bool {
-    binding.spec.resource_snapshot_name.is_empty() || binding.spec.state == BindingState::Scheduled
 }

@@ -14,7 +14,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::is_name;
-use windlass_api::scoped::{ApprovalRequest, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{Condition, ObjectKey, Time, labels};
@@ -42,7 +42,7 @@ use super::HubState;
 use crate::caches::addons::is_for;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
-use crate::caches::scoped::api_in;
+use crate::caches::scoped::{api_in, get_live};
 use crate::members::facts::heartbeat_every;
 use crate::members::status::{agent_mut, agent_of};
 use crate::select::{Resources, remembered, unanswered, waiting_in};
@@ -96,12 +96,9 @@ pub(super) async fn read_with(
     let (mut kept, mut held) = (None, Vec::new());
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
         Ok(protected) => {
-            held.extend(
-                is_protected(&placement)
-                    .then(|| protected.held())
-                    .into_iter()
-                    .flatten(),
-            );
+            if is_protected(&placement) {
+                held = protected.held();
+            }
             kept = protected.kept;
             Ok(Arc::unwrap_or_clone(protected.selection))
         }
@@ -230,15 +227,12 @@ async fn runs(client: &Client, key: &ObjectKey, exists: bool) -> Result<Vec<Open
         let requests: Api<ApprovalRequest> = api_in(client.clone(), &key.namespace);
         let label = format!("{}={}", labels::TARGET_RUN, run.name_any());
         let requests = readable(list(&requests, Some(&label)).await)?;
-        let strategies: Api<UpdateStrategy> = api_in(client.clone(), &key.namespace);
-        let strategy = match is_name(&run.spec.staged_rollout_strategy_name) {
-            true => strategies
-                .get_opt(&run.spec.staged_rollout_strategy_name)
-                .await
-                .or_else(|error| match ApiError::from_kube(error) {
-                    ApiError::Rejected(_) => Ok(None),
-                    error => Err(error),
-                })?,
+        let name = &run.spec.staged_rollout_strategy_name;
+        let strategy = match is_name(name) {
+            true => match get_live(client, &key.namespace, name).await {
+                Err(ApiError::Rejected(_)) => None,
+                other => other?,
+            },
             false => None,
         };
         open.push(OpenRun {
