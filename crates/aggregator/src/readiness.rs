@@ -67,12 +67,10 @@ impl Readiness {
     /// Creates a result, and shortens the message if it is too long.
     #[must_use]
     pub fn new(state: State, reason: &str, message: &str) -> Self {
-        let mut message = message.to_owned();
-        text::fit_middle(&mut message, MESSAGE_LIMIT);
         Self {
             state,
             reason: reason.to_owned(),
-            message,
+            message: text::shortened(message, MESSAGE_LIMIT),
         }
     }
 

@@ -182,8 +182,7 @@ impl Group {
 
     /// "on member-2: TEXT", with the text shortened to `bytes`.
     fn explain(&self, bytes: usize) -> String {
-        let mut text = self.text.trim_end_matches('.').to_owned();
-        text::fit_middle(&mut text, bytes);
+        let text = text::shortened(self.text.trim_end_matches('.'), bytes);
         match text.is_empty() {
             true => format!("on {}", self.place()),
             false => format!("on {}: {text}", self.place()),

@@ -9,7 +9,7 @@ use windlass_api::placement::{
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
-use windlass_api::text::{count, cut, cut_counted, fit_middle};
+use windlass_api::text::{count, cut, cut_counted, fit_middle, shortened};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
@@ -137,13 +137,9 @@ fn truncate<T>(list: &mut Vec<T>) -> usize {
 pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacement> {
     let listed = stuck.iter().take(LIMIT);
     listed
-        .map(|(id, why)| {
-            let mut message = why.clone();
-            fit_middle(&mut message, LEFTOVER);
-            LeftoverResourcePlacement {
-                identifier: identifier_of(id),
-                message,
-            }
+        .map(|(id, why)| LeftoverResourcePlacement {
+            identifier: identifier_of(id),
+            message: shortened(why, LEFTOVER),
         })
         .collect()
 }
@@ -151,9 +147,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
 /// A condition's message with something added.
 #[must_use]
 pub fn and(message: &str, more: &str) -> String {
-    let mut message = message.to_owned();
-    fit_middle(&mut message, MAX_MESSAGE_BYTES);
-    format!("{message}; {more}")
+    format!("{}; {more}", shortened(message, MAX_MESSAGE_BYTES))
 }
 
 /// The status without its lists, if it has any.
@@ -172,8 +166,7 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
     let last = list
         .find(|condition| ![STATUS_REPORTED_BACK, DIFF_INCOMPLETE].contains(&&*condition.type_));
     if let Some(last) = last {
-        let mut why = why.to_owned();
-        fit_middle(&mut why, MESSAGE);
+        let why = shortened(why, MESSAGE);
         let more = format!(
             "the lists of objects are omitted because the API server rejected the status with them: {why}"
         );

@@ -243,7 +243,7 @@ pub fn of_works(works: &[Arc<WorkMeta>], placed: &[Arc<Manifest>]) -> Vec<Report
 }
 
 /// The object that an agent refers to, in any version.
-fn named(id: &WorkResourceIdentifier) -> ManifestId {
+pub(crate) fn named(id: &WorkResourceIdentifier) -> ManifestId {
     let text = |field: &Option<String>| field.clone().unwrap_or_default();
     ManifestId {
         group: text(&id.group),

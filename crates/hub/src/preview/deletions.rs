@@ -20,6 +20,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_plan::identifier::identifier_of;
 use windlass_plan::placement::protection::level;
+use windlass_plan::works::retain::contains;
 use windlass_render::deletion::{
     Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
     is_job, is_kept,
@@ -203,14 +204,6 @@ pub fn contents_among<'a>(
 
 fn allows_cascade(container: &Manifest) -> bool {
     container.object["metadata"]["annotations"][labels::ALLOW_CASCADE] == "true"
-}
-
-fn contains(container: &Manifest, id: &ManifestId) -> bool {
-    let spec = &container.object["spec"];
-    match container.id.kind.as_str() {
-        "Namespace" => id.namespace.as_ref() == Some(&container.id.name),
-        _ => spec["group"] == id.group && spec["names"]["kind"] == id.kind,
-    }
 }
 
 /// Whether an object is a StatefulSet whose claims outlive it.

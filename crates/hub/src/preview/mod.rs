@@ -318,14 +318,7 @@ fn decide(
     messages.extend(selection.idle.iter().cloned());
     messages.extend(live.picture.idle_ignore_rules());
     let content = variants::content(live, &plan.latest, selection);
-    let refused = content.manifests.iter();
-    messages.extend(refused.filter_map(|manifest| {
-        let problem = manifest.problem.as_ref()?;
-        Some(format!(
-            "clusters will reject {}: {}",
-            manifest.id, problem.message
-        ))
-    }));
+    messages.extend(rejections(&content));
     messages.extend(plan.schedule.trouble.iter().cloned());
     let scheduling = Scheduling::Decided {
         fulfilled: plan.schedule.fulfilled,
@@ -361,6 +354,14 @@ fn decide(
         rollout,
     };
     (condition, Some(decided))
+}
+
+/// A message for each object that no cluster can apply.
+fn rejections(content: &Content) -> impl Iterator<Item = String> {
+    content.manifests.iter().filter_map(|manifest| {
+        let problem = &manifest.problem.as_ref()?.message;
+        Some(format!("clusters will reject {}: {problem}", manifest.id))
+    })
 }
 
 /// What the placement's status says after the rollout, if every cluster gets ready. Update runs have not continued.

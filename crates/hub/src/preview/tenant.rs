@@ -122,10 +122,7 @@ pub fn outline(state: &HubState) -> Option<Outline> {
     let selection = state.selection.as_ref().ok()?;
     let plan = plan::plan(&state.picture);
     let content = variants::content(state, &plan.latest, selection);
-    let refused = content.manifests.iter().filter_map(|manifest| {
-        let problem = &manifest.problem.as_ref()?.message;
-        Some(format!("clusters will reject {}: {problem}", manifest.id))
-    });
+    let refused = super::rejections(&content);
     let objects = content
         .manifests
         .iter()

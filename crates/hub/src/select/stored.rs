@@ -17,7 +17,7 @@ use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use kube::{Api, ResourceExt};
+use kube::ResourceExt;
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::ObjectKey;
@@ -34,7 +34,7 @@ use windlass_status::digest::Digest;
 use windlass_status::kubefleet::{earlier_digest, earlier_hash, is_namespace};
 
 use super::Resources;
-use crate::caches::scoped::api_in;
+use crate::caches::scoped::get_live;
 
 /// What is known about the last checked snapshot of each placement, with the snapshot's UID.
 #[derive(Default)]
@@ -199,9 +199,7 @@ impl Resources {
         let mut parts = Vec::new();
         for part in group.objects() {
             let namespace = part.metadata.namespace.as_deref().unwrap_or_default();
-            let api: Api<Snapshot> = api_in(client.clone(), namespace);
-            let part = api.get_opt(&part.name_any()).await;
-            parts.extend(part.map_err(ApiError::from_kube)?);
+            parts.extend(get_live::<Snapshot>(client, namespace, &part.name_any()).await?);
         }
         Ok(parts)
     }

@@ -6,11 +6,12 @@ use kube_core::GroupVersionKind;
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
 use windlass_render::ObjectId;
-use windlass_render::manifest::{ManifestId, is_own};
+use windlass_render::manifest::is_own;
 
 use super::authored::has_content;
 use super::former::Edition;
 use super::rules::ApiFilter;
+use crate::identifier::{id_of, identifier_in};
 
 impl ApiFilter {
     /// Why a manifest in an envelope is not placed.
@@ -31,7 +32,7 @@ impl ApiFilter {
                 "the hub's flags --skipped-propagating-apis or --allowed-propagating-apis exclude the kind of {id}"
             ));
         }
-        if is_own(&owned(&id)) {
+        if is_own(&id_of(&identifier_in(manifest))) {
             return Some(format!(
                 "the hub itself uses {id} on member clusters, so it can't be placed"
             ));
@@ -47,16 +48,6 @@ impl ApiFilter {
         (!is_claim && is_skipped).then(|| {
             format!("each cluster, or the hub, creates {id} itself, so it can't be placed")
         })
-    }
-}
-
-fn owned(id: &ObjectId<'_>) -> ManifestId {
-    ManifestId {
-        group: id.group.to_owned(),
-        version: id.version.to_owned(),
-        kind: id.kind.to_owned(),
-        namespace: id.namespace.map(str::to_owned),
-        name: id.name.to_owned(),
     }
 }
 

@@ -12,6 +12,7 @@ use std::collections::HashSet;
 
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::Value;
+use windlass_status::kubefleet::is_namespace;
 
 use super::chosen::{Chosen, Meta};
 use super::written::{Written, take_off};
@@ -78,10 +79,6 @@ fn is_of_rancher(object: &Value) -> bool {
         .iter()
         .filter_map(|field| object.pointer(field)?.as_object())
         .any(|names| names.keys().any(|name| is_ranchers(name)))
-}
-
-fn is_namespace(object: &Value) -> bool {
-    object["apiVersion"] == "v1" && object["kind"] == "Namespace"
 }
 
 fn has_annotation(object: &Value, name: &str) -> bool {

@@ -24,6 +24,7 @@ use windlass_status::conditions::find;
 
 use super::meta::{WorkMeta, parent_of};
 use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, objects_of};
+use crate::report_back::named;
 
 /// More parts than a snapshot can have.
 const MAX_PARTS: usize = 10_000;
@@ -238,17 +239,8 @@ fn failing(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
     let fails = |report: &&ManifestCondition| {
         find(&report.conditions, stage.as_str()).is_some_and(|found| found.status != "True")
     };
-    let id = |report: &ManifestCondition| {
-        let id = report.identifier.clone();
-        ManifestId {
-            group: id.group.unwrap_or_default(),
-            version: String::new(),
-            kind: id.kind.unwrap_or_default(),
-            namespace: id.namespace.filter(|namespace| !namespace.is_empty()),
-            name: id.name.unwrap_or_default(),
-        }
-    };
-    reports(work).filter(fails).map(id).collect()
+    let failed = reports(work).filter(fails);
+    failed.map(|report| named(&report.identifier)).collect()
 }
 
 /// The contents of a Namespace or CRD, as far as manifests show them. The hub can't see other objects on a cluster with
@@ -259,11 +251,7 @@ pub fn contents<'a>(
     mut staying: impl Iterator<Item = &'a Arc<Manifest>>,
     dropped: &[Arc<Manifest>],
 ) -> Contents {
-    let spec = &container.object["spec"];
-    let is_inside = |manifest: &Manifest| match container.id.kind.as_str() {
-        "Namespace" => manifest.id.namespace.as_ref() == Some(&container.id.name),
-        _ => spec["group"] == manifest.id.group && spec["names"]["kind"] == manifest.id.kind,
-    };
+    let is_inside = |manifest: &Manifest| contains(container, &manifest.id);
     let leaves_claims = |manifest: &Manifest| {
         let templates = manifest.object["spec"]["volumeClaimTemplates"].as_array();
         manifest.id.kind == "StatefulSet"
@@ -277,6 +265,16 @@ pub fn contents<'a>(
     {
         true => Contents::Staying,
         false => Contents::Nothing,
+    }
+}
+
+/// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
+#[must_use]
+pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
+    let spec = &container.object["spec"];
+    match container.id.kind.as_str() {
+        "Namespace" => id.namespace.as_ref() == Some(&container.id.name),
+        _ => spec["group"] == id.group && spec["names"]["kind"] == id.kind,
     }
 }
 
