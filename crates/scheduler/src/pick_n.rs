@@ -35,13 +35,7 @@ pub(crate) fn pick_n(context: &Context<'_>) -> Schedule {
         .map(|b| reason::picked(b.cluster, b.score.unwrap_or_default()))
         .collect();
 
-    let mut spread = Spread::new(
-        context
-            .policy
-            .and_then(|p| p.topology_spread_constraints.as_deref())
-            .unwrap_or_default(),
-        &context.clusters,
-    );
+    let mut spread = spread_of(context);
     for cluster in present.iter().filter_map(|b| context.cluster(b.cluster)) {
         let signature = spread.signature(cluster);
         spread.add(&signature);
@@ -73,16 +67,19 @@ pub(crate) fn pick_n(context: &Context<'_>) -> Schedule {
     }
 }
 
+/// The policy's topology spread constraints, before any cluster is counted.
+fn spread_of<'a>(context: &Context<'a>) -> Spread<'a> {
+    let policy = context.policy;
+    let constraints = policy.and_then(|p| p.topology_spread_constraints.as_deref());
+    Spread::new(constraints.unwrap_or_default(), &context.clusters)
+}
+
 /// Drops bindings until `wanted` are left, one at a time. Scheduled bindings are dropped before Bound ones. Among
 /// these, it drops the one whose removal leaves the least skew over the hard constraints, counting first the skew
 /// that they do not allow; then the one with the lowest score; then the one with the smaller name. The spread score
 /// is from the time of the selection, and counts only if there is no hard constraint.
 fn trim<'a>(context: &Context<'a>, present: &mut Vec<&'a ExistingBinding<'a>>, wanted: usize) {
-    let constraints = context
-        .policy
-        .and_then(|p| p.topology_spread_constraints.as_deref())
-        .unwrap_or_default();
-    let mut spread = Spread::new(constraints, &context.clusters);
+    let mut spread = spread_of(context);
     let hard = spread.is_hard();
     let order = |b: &ExistingBinding<'a>| {
         let score = b.score.unwrap_or_default();

@@ -150,10 +150,7 @@ pub enum Left {
 /// may have been sent in between without a report yet, so it is unknown what runs there.
 #[must_use]
 pub fn left(binding: &Binding) -> Left {
-    let conditions = binding.status.as_ref().and_then(|s| s.conditions.as_ref());
-    let find = |stage: Stage| {
-        conditions.and_then(|conditions| conditions::find(conditions, stage.as_str()))
-    };
+    let find = |stage| freshness::condition(binding, Freshness::All, stage);
     let is_next = |condition: &Condition| {
         let (was, is) = (condition.observed_generation, binding.metadata.generation);
         was.zip(is)
@@ -178,9 +175,7 @@ pub fn left(binding: &Binding) -> Left {
 /// Whether a cluster is known to have been available with its last content: the condition reports it, or reported it
 /// before the new content could not be built.
 fn was_available(binding: &Binding) -> bool {
-    let conditions = binding.status.as_ref().and_then(|s| s.conditions.as_ref());
-    let available = conditions.and_then(|list| conditions::find(list, Stage::Available.as_str()));
-    available.is_some_and(reports_available)
+    freshness::condition(binding, Freshness::All, Stage::Available).is_some_and(reports_available)
 }
 
 fn reports_available(available: &Condition) -> bool {

@@ -177,24 +177,16 @@ impl Members {
             && !stated
             && !self.is_silent(&name)
         {
-            self.process_pull(Arc::clone(cluster)).await?;
-            let Some(cluster) = self.world.cluster(&name) else {
-                return Ok(Next::Event);
-            };
             let message = format!("The agent keeps delivering while the hub waits for {left}");
-            return self.report_migrating(&cluster, &message).await;
+            return self.keep_agent(cluster, &message).await;
         }
         if let Some(problem) = self.reach(&name).await
             && !stated
         {
-            self.process_pull(Arc::clone(cluster)).await?;
-            let Some(cluster) = self.world.cluster(&name) else {
-                return Ok(Next::Event);
-            };
             let message = format!(
                 "The agent keeps delivering until the hub can reach the cluster: {problem}"
             );
-            return self.report_migrating(&cluster, &message).await;
+            return self.keep_agent(cluster, &message).await;
         }
         self.request_leave(cluster).await?;
         let (silent, _) = self.listen(&name, cluster);
@@ -204,6 +196,15 @@ impl Members {
         }
         let message = "Waiting for the cluster's agent to leave; the resources that it placed stay";
         self.report_migrating(cluster, message).await
+    }
+
+    /// Treats the cluster as one in pull mode for now, and reports why.
+    async fn keep_agent(&self, cluster: &Arc<MemberCluster>, why: &str) -> Result<Next, ApiError> {
+        self.process_pull(Arc::clone(cluster)).await?;
+        match self.world.cluster(&cluster.name_any()) {
+            Some(cluster) => self.report_migrating(&cluster, why).await,
+            None => Ok(Next::Event),
+        }
     }
 
     /// From pull to push, after the change. Runs after the normal reconcile of a cluster in push mode.

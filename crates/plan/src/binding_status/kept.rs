@@ -5,7 +5,7 @@ use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{Condition, ObjectKey, labels};
 use windlass_render::revision::{Kept, Record, Unknown};
 use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
@@ -23,10 +23,16 @@ const LEGACY_PREFIX: &str = "The cluster keeps what it records as ";
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
-    let status = binding.status.as_ref()?;
-    let kept = find(status.conditions.as_deref()?, VERSION_KEPT)?;
+    let (status, kept) = (binding.status.as_ref()?, condition(binding)?);
     let legacy = || kept.message.strip_prefix(LEGACY_PREFIX);
     status.kept_version.as_deref().or_else(legacy)
+}
+
+fn condition(binding: &Binding) -> Option<&Condition> {
+    find(
+        binding.status.as_ref()?.conditions.as_deref()?,
+        VERSION_KEPT,
+    )
 }
 
 /// How a rollout counts a binding whose cluster keeps a version that the hub does not know.
@@ -51,12 +57,8 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
 /// Keeps the condition that the cluster keeps a version. It holds until something has been delivered, whatever else
 /// the status says.
 pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
-    let before = binding
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
     let conditions = status.conditions.get_or_insert_default();
-    if let Some(kept) = find(before.unwrap_or_default(), VERSION_KEPT)
+    if let Some(kept) = condition(binding)
         && find(conditions, VERSION_KEPT).is_none()
     {
         conditions.push(kept.clone());
@@ -66,12 +68,7 @@ pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
 
 /// Whether a binding's cluster runs what another placement of the same name placed there, as far as the hub knows.
 pub fn has_other_placement(binding: &Binding) -> bool {
-    let conditions = binding
-        .status
-        .as_ref()
-        .and_then(|s| s.conditions.as_deref());
-    find(conditions.unwrap_or_default(), VERSION_KEPT)
-        .is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
+    condition(binding).is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
 }
 
 /// When the first report about a binding's cluster was made, as far as its status shows.

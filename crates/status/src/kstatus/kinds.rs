@@ -156,21 +156,15 @@ fn deployment(object: &Value, conditions: &Conditions<'_>) -> Verdict {
     let through = deadline == NO_DEADLINE
         || progressing().any(|c| c.status == "True" && c.reason == "NewReplicaSetAvailable");
     let reports_available = conditions.find("Available", "True").is_some();
-    short(Reason::LessReplicas, "replicas exist", have, want)
-        .or_else(|| {
-            short(
-                Reason::LessUpdated,
-                "replicas are up to date",
-                updated,
-                want,
-            )
-        })
+    let of_all = |reason, what, have| short(reason, what, have, want);
+    of_all(Reason::LessReplicas, "replicas exist", have)
+        .or_else(|| of_all(Reason::LessUpdated, "replicas are up to date", updated))
         .or_else(|| extra(have, want))
         .or_else(|| {
             let what = "updated replicas are available";
             short(Reason::LessAvailable, what, available, updated)
         })
-        .or_else(|| short(Reason::LessReady, "replicas are ready", ready, want))
+        .or_else(|| of_all(Reason::LessReady, "replicas are ready", ready))
         .or_else(|| {
             let message = "its new ReplicaSet is not available";
             (!through).then(|| Verdict::in_progress(Reason::ReplicaSetNotAvailable, message))
@@ -195,25 +189,14 @@ fn replica_set(object: &Value, conditions: &Conditions<'_>) -> Verdict {
     let labelled = number(object, "/status/fullyLabeledReplicas");
     let available = number(object, "/status/availableReplicas");
     let ready = number(object, "/status/readyReplicas");
-    short(
-        Reason::LessLabelled,
-        "replicas have all labels",
-        labelled,
-        want,
-    )
-    .or_else(|| {
-        short(
-            Reason::LessAvailable,
-            "replicas are available",
-            available,
-            want,
-        )
-    })
-    .or_else(|| short(Reason::LessReady, "replicas are ready", ready, want))
-    .or_else(|| extra(have, want))
-    .unwrap_or_else(|| {
-        Verdict::current(format!("it is available, with {}", count(have, "replica")))
-    })
+    let of_all = |reason, what, have| short(reason, what, have, want);
+    of_all(Reason::LessLabelled, "replicas have all labels", labelled)
+        .or_else(|| of_all(Reason::LessAvailable, "replicas are available", available))
+        .or_else(|| of_all(Reason::LessReady, "replicas are ready", ready))
+        .or_else(|| extra(have, want))
+        .unwrap_or_else(|| {
+            Verdict::current(format!("it is available, with {}", count(have, "replica")))
+        })
 }
 
 /// The result is never Failed. A StatefulSet whose pods are updated manually is Current. With a partition, the
