@@ -7,11 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use windlass_api::addon::{Addon, AddonRepository};
 use windlass_api::{Condition, Time};
 use windlass_cluster::Change;
 use windlass_status::conditions::is_true;
+
+use super::collector::gauges;
 
 /// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
@@ -104,9 +106,7 @@ struct AddonCollector {
 
 impl AddonCollector {
     fn new(known: AddonObserver, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
-        let gauge =
-            |name: &str, help: &str, label: &str| IntGaugeVec::new(Opts::new(name, help), &[label]);
-        let of = |name: &str, help: &str| gauge(name, help, "repository");
+        let of = |name: &str, help: &str| gauges(name, help, &["repository"]);
         Ok(Self {
             known,
             leads,
@@ -134,10 +134,10 @@ impl AddonCollector {
                 "windlass_addon_repository_next_sync_timestamp_seconds",
                 "Unix time of the next attempt; absent if none is planned.",
             )?,
-            addons: gauge(
+            addons: gauges(
                 "windlass_addon_ready",
                 "1 if the Addon is rendered and available on all its clusters, else 0.",
-                "addon",
+                &["addon"],
             )?,
         })
     }

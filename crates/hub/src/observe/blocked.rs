@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use prometheus::{IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Registry};
 use windlass_aggregator::summary::Summary;
 use windlass_api::ObjectKey;
 use windlass_api::cause::Cause;
@@ -12,6 +12,8 @@ use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_status::digest::Digest;
 use windlass_status::transitions::Transition;
+
+use super::collector::{gauges, set};
 
 /// What was last reported about one placement.
 #[derive(Default)]
@@ -30,11 +32,11 @@ pub struct Blocked {
 
 impl Blocked {
     pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
-        let options = Opts::new(
+        let clusters = gauges(
             "windlass_placement_blocked_clusters",
             "Clusters that keep a placement from being ready, by cause.",
-        );
-        let clusters = IntGaugeVec::new(options, &["placement", "cause"])?;
+            &["placement", "cause"],
+        )?;
         registry.register(Box::new(clusters.clone()))?;
         Ok(Self {
             clusters,
@@ -93,8 +95,7 @@ impl Blocked {
             }
         }
         for (cause, clusters) in now.iter().flat_map(|now| &now.causes) {
-            let gauge = self.clusters.with_label_values(&[&name, cause.as_str()]);
-            gauge.set(i64::try_from(*clusters).unwrap_or(i64::MAX));
+            set(&self.clusters, &[&name, cause.as_str()], *clusters);
         }
         reported.extend(now.map(|now| (key.clone(), now)));
         before

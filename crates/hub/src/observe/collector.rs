@@ -44,9 +44,6 @@ struct Series {
 
 impl Series {
     fn new() -> Result<Self, prometheus::Error> {
-        let gauges = |name: &str, help: &str, labels: &[&str]| {
-            IntGaugeVec::new(Opts::new(name, help), labels)
-        };
         Ok(Self {
             scheduled: gauges(
                 "windlass_placement_scheduled",
@@ -208,7 +205,11 @@ fn by_index(placement: &PlacementTally) -> Vec<(String, usize)> {
     shown
 }
 
-fn set(gauges: &IntGaugeVec, labels: &[&str], value: usize) {
+pub(super) fn gauges(name: &str, help: &str, labels: &[&str]) -> prometheus::Result<IntGaugeVec> {
+    IntGaugeVec::new(Opts::new(name, help), labels)
+}
+
+pub(super) fn set(gauges: &IntGaugeVec, labels: &[&str], value: usize) {
     gauges.with_label_values(labels).set(number(value));
 }
 

@@ -8,10 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
-use prometheus::{IntGauge, IntGaugeVec, Opts};
+use prometheus::{IntGauge, IntGaugeVec};
 use windlass_api::conditions::{EvictionCondition, Status};
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_status::conditions::{find, status};
+
+use super::collector::{gauges, set};
 
 /// The state of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,11 +110,9 @@ impl EvictionCollector {
         Ok(Self {
             tally,
             leads,
-            states: IntGaugeVec::new(
-                Opts::new(
-                    "windlass_evictions",
-                    "Evictions by state: pending, waiting, executed, blocked or invalid.",
-                ),
+            states: gauges(
+                "windlass_evictions",
+                "Evictions by state: pending, waiting, executed, blocked or invalid.",
                 &["state"],
             )?,
             oldest: IntGauge::new(
@@ -135,8 +135,7 @@ impl Collector for EvictionCollector {
             let known = self.tally.0.lock();
             for state in State::ALL {
                 let number = known.values().filter(|(is, _)| *is == state).count();
-                let gauge = self.states.with_label_values(&[state.label()]);
-                gauge.set(i64::try_from(number).unwrap_or(i64::MAX));
+                set(&self.states, &[state.label()], number);
             }
             let open = |state: State| matches!(state, State::Pending | State::Waiting);
             let made = known

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
-use prometheus::{Histogram, HistogramOpts, IntGaugeVec, Opts, Registry};
+use prometheus::{Histogram, HistogramOpts, IntGaugeVec, Registry};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
@@ -18,6 +18,8 @@ use windlass_plan::owner::placement_of_run;
 use windlass_rollout::run::is_over;
 use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, tasks};
+
+use super::collector::{gauges, set};
 
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
@@ -197,26 +199,21 @@ struct Series {
 
 impl Series {
     fn new() -> Result<Self, prometheus::Error> {
-        let gauges = |name: &str, help: &str, more: &str| {
-            IntGaugeVec::new(Opts::new(name, help), &["placement", "run", more])
-        };
         Ok(Self {
             state: gauges(
                 "windlass_update_run_state",
                 "1 for the current state of an update run.",
-                "state",
+                &["placement", "run", "state"],
             )?,
-            waits: IntGaugeVec::new(
-                Opts::new(
-                    "windlass_update_run_waiting_since_timestamp_seconds",
-                    "Unix time since which an update run has been waiting for an approval or a wait time.",
-                ),
+            waits: gauges(
+                "windlass_update_run_waiting_since_timestamp_seconds",
+                "Unix time since which an update run has been waiting for an approval or a wait time.",
                 &["placement", "run"],
             )?,
             clusters: gauges(
                 "windlass_update_run_clusters",
                 "Clusters of an update run by result.",
-                "outcome",
+                &["placement", "run", "outcome"],
             )?,
         })
     }
@@ -291,11 +288,7 @@ fn fill(series: &Series, known: &BTreeMap<ObjectKey, Facts>) {
         }
         for (outcome, count) in facts.clusters {
             if count > 0 {
-                let count = i64::try_from(count).unwrap_or(i64::MAX);
-                let gauges = &series.clusters;
-                gauges
-                    .with_label_values(&[placement, run, outcome])
-                    .set(count);
+                set(&series.clusters, &[placement, run, outcome], count);
             }
         }
     }
