@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::Condition;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
@@ -14,7 +13,7 @@ use windlass_api::placement::{
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_api::text;
+use windlass_api::{Condition, text};
 use windlass_status::omissions::{available_note, omitted_note};
 use windlass_status::transitions::failing_entry;
 use windlass_status::{NewCondition, conditions};

@@ -10,12 +10,11 @@
 //! | otherwise | True | |
 
 use jiff::Timestamp;
-use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{BindingReason, Reason, Stage, Status};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::text;
+use windlass_api::{Condition, text};
 use windlass_status::processing::is_timeout;
 use windlass_status::{NewCondition, conditions};
 

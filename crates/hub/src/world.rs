@@ -8,18 +8,15 @@
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
-use kube::ResourceExt;
 use kube::runtime::watcher;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_cluster::Index;
 use windlass_cluster::cache::Similar;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Unreadable};
-use windlass_plan::owner::named_by;
-use windlass_plan::owner::placement_of;
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Unreadable};
+use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::snapshots::Groups;
 
 use crate::awaited::Awaited;

@@ -11,8 +11,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_render::manifest::{Manifest, Source};
 use windlass_status::kubefleet::ResourceHashes;
 
-use crate::identifier::id_of;
-use crate::identifier::identifier_in;
+use crate::identifier::{id_of, identifier_in};
 use crate::selection::order;
 
 /// A complete snapshot group with its manifests.

@@ -1,11 +1,9 @@
 //! Which placement an object belongs to.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube_core::Resource;
-use kube_core::ResourceExt;
+use kube_core::{Resource, ResourceExt};
 use windlass_api::binding::BindingSpec;
-use windlass_api::scoped::UpdateRun;
-use windlass_api::scoped::{Placement, Scope};
+use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, labels};
 use windlass_status::assignment::OverrideSnapshots;
 

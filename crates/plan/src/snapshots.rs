@@ -11,8 +11,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::collections::CollectMap;
 use windlass_api::labels;
-use windlass_api::scoped::Snapshot;
-use windlass_api::scoped::SnapshotMeta;
+use windlass_api::scoped::{Snapshot, SnapshotMeta};
 
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]

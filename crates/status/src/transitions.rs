@@ -24,7 +24,6 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use windlass_api::Condition;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
@@ -34,7 +33,7 @@ use windlass_api::placement::{
     FailedResourcePlacement, PerClusterPlacementStatus, PlacementStatus,
 };
 use windlass_api::scoped::Scope;
-use windlass_api::text;
+use windlass_api::{Condition, text};
 
 use crate::conditions::{find, status};
 use crate::omissions::selected_clusters;

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures::StreamExt;
-use futures::stream;
+use futures::{StreamExt, stream};
 use kube::ResourceExt;
 use serde_json::json;
 use windlass_addons::catalogue::{Catalogue, InUse, chart_spec, object_name};

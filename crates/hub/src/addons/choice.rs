@@ -5,10 +5,9 @@ use kube::ResourceExt;
 use windlass_addons::placed::{Outcome, Why};
 use windlass_addons::range::{ChoiceError, choose as newest};
 use windlass_addons::version::Loose;
-use windlass_api::ObjectKey;
 use windlass_api::addon::placed::UpdatePolicy;
 use windlass_api::addon::{Addon, AddonChart, AddonStatus, ChartVersion};
-use windlass_api::text;
+use windlass_api::{ObjectKey, text};
 use windlass_cluster::clock;
 use windlass_status::conditions::{find, is_true};
 

@@ -6,8 +6,7 @@ use std::fmt;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
-use windlass_api::text;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, text};
 
 /// Maximum number of objects that are listed per AppliedWork.
 const NAMED_OBJECTS: usize = 20;

@@ -11,8 +11,7 @@
 
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
-use kube::Resource;
-use kube::ResourceExt;
+use kube::{Resource, ResourceExt};
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;

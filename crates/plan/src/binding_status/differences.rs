@@ -2,14 +2,13 @@
 //!
 //! The status is the only record of when a difference was first seen, so that time survives a restart.
 
-use windlass_api::Time;
 use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason, ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
 };
-use windlass_api::text;
+use windlass_api::{Time, text};
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::time;

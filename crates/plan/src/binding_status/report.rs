@@ -1,13 +1,12 @@
 //! A binding's status, filled stage by stage.
 
-use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{
     BindingReason, REMOVAL_IN_PROGRESS, STATUS_REPORTED_BACK, Stage, Status,
 };
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::text;
+use windlass_api::{Condition, text};
 use windlass_render::differences::ObjectDiff;
 use windlass_render::manifest::ManifestId;
 use windlass_render::report;

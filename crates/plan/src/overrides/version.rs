@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use kube_core::Resource;
-use kube_core::ResourceExt;
+use kube_core::{Resource, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::overrides::{
     ClusterResourceOverride, ClusterResourceOverrideSnapshot, ResourceOverride,

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::collections::StableSort;
-use windlass_api::scoped::Snapshot;
-use windlass_api::scoped::SnapshotMeta;
+use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_api::{labels, names};
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;

@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use windlass_api::Condition;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
-use windlass_api::labels;
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_api::text;
+use windlass_api::{Condition, labels, text};
 use windlass_status::conditions::{NewCondition, find};
 use windlass_status::transitions::{DELETION_IN_PROGRESS, DELETION_PROTECTED};
 

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use kube_core::GroupVersionKind;
-use kube_core::{ApiResource, DynamicObject, PartialObjectMeta};
+use kube_core::{ApiResource, DynamicObject, GroupVersionKind, PartialObjectMeta};
 
 /// The metadata that is known of candidates.
 pub type Meta = PartialObjectMeta<DynamicObject>;

@@ -17,7 +17,6 @@
 //!
 //! Applied False counts as not reported if the only reason is that the agent is still preparing.
 
-use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{BindingReason as Reason, ManifestReason, Stage, Status};
@@ -26,7 +25,7 @@ use windlass_api::placement::{
     PatchDetail, ResourceIdentifier,
 };
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
-use windlass_api::text;
+use windlass_api::{Condition, text};
 use windlass_render::differences::redact;
 use windlass_render::immutable::with_advice;
 use windlass_status::conditions::{find, status};

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::names;
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
-use windlass_api::text;
+use windlass_api::{names, text};
 use windlass_status::runs::{clusters_in, index_used};
 
 use super::pass::{NAMED, Pass, Verdict};

@@ -11,8 +11,7 @@ use windlass_api::ObjectKey;
 use windlass_api::text::shortened;
 use windlass_cluster::ApiError;
 use windlass_plan::overrides::kind::Kind;
-use windlass_plan::overrides::missing::Missing;
-use windlass_plan::overrides::missing::StoreFailure;
+use windlass_plan::overrides::missing::{Missing, StoreFailure};
 
 use super::Overrides;
 
