@@ -97,9 +97,11 @@ impl Lists {
 
     /// Keys of the snapshots, in the order in which they are applied.
     pub(crate) fn keys(&self) -> Vec<ObjectKey> {
+        self.as_snapshots().keys().collect()
+    }
+
+    pub(crate) fn as_snapshots(&self) -> OverrideSnapshots<'_> {
         OverrideSnapshots::new(self.cluster.as_deref(), self.namespaced.as_deref())
-            .keys()
-            .collect()
     }
 
     /// Writes the lists into the spec of a binding.

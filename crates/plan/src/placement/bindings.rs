@@ -498,16 +498,18 @@ fn retarget(
     apply: &ApplyStrategy,
     binding: &mut Binding,
 ) {
-    binding.spec.resource_snapshot_name.clone_from(&latest.name);
-    // KubeFleet's hub writes fewer defaults into the spec. A spec with the same meaning stays, because rewriting it
+    let spec = &mut binding.spec;
+    let lists = overrides.lists(spec);
+    let wanted = Assignment::new(&latest.name, lists.as_snapshots(), Some(apply));
+    // KubeFleet's hub writes fewer defaults into the spec. A strategy with the same meaning stays, because rewriting it
     // would apply everything again.
-    let now = binding.spec.apply_strategy.as_ref();
-    if now.is_none() || EffectiveApply::of(now) != EffectiveApply::of(Some(apply)) {
-        binding.spec.apply_strategy = Some(apply.clone());
-    }
-    binding.spec.state = BindingState::Bound;
-    let lists = overrides.lists(&binding.spec);
-    lists.set(&mut binding.spec);
+    let same = spec
+        .apply_strategy
+        .take()
+        .filter(|now| EffectiveApply::of(Some(now)) == wanted.apply);
+    wanted.write_to(spec);
+    spec.apply_strategy = same.or(spec.apply_strategy.take());
+    spec.state = BindingState::Bound;
     let effect = overrides.effect(&binding.spec);
     permission::grant(binding, effect);
     pinned::unpin(binding);
