@@ -204,8 +204,8 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
     let who = mover(view);
     if groups.keys().all(Option::is_none) {
         return match clusters.len() {
-            1 => format!("The cluster has no version yet; {who}"),
-            number => format!("None of {number} clusters has a version yet; {who}"),
+            1 => format!("The cluster has no known version yet; {who}"),
+            number => format!("None of {number} clusters has a known version yet; {who}"),
         };
     }
     let mut groups: Vec<_> = groups.into_iter().collect();

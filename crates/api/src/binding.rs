@@ -83,7 +83,7 @@ pub enum BindingState {
     Bound,
     /// The scheduler no longer chooses the cluster. The binding will be removed.
     Unscheduled,
-    /// A state that another controller wrote. The hub treats it as Scheduled.
+    /// Written by another controller. A rolling update skips it, and assumes that the cluster has the resources.
     Other(String),
 }
 

@@ -124,18 +124,18 @@ pub struct Taint {
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DeleteOptions {
-    /// Whether admission checks the deletion.
+    /// Accepted for compatibility with KubeFleet. Windlass ignores it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = "Strict"))]
     pub validation_mode: Option<DeleteValidationMode>,
 }
 
-/// Whether admission checks the deletion.
+/// Accepted for compatibility with KubeFleet. Windlass ignores it.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum DeleteValidationMode {
-    /// Admission does not check the deletion.
+    /// KubeFleet does not check the deletion.
     Skip,
-    /// Admission checks the deletion.
+    /// KubeFleet checks the deletion.
     Strict,
 }
 

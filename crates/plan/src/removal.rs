@@ -4,6 +4,8 @@
 //! the hub cleans up even under Abandon. The placement's strategy is recorded on its bindings, so that it still
 //! counts after somebody has removed the placement's finalizer.
 
+use std::sync::Arc;
+
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
@@ -13,6 +15,17 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
 use windlass_render::deletion::Cause;
 use windlass_status::defaults::rollout_type;
+
+/// Whether a binding is neither unscheduled nor being deleted.
+#[must_use]
+pub fn is_selected(binding: &Binding) -> bool {
+    binding.metadata.deletion_timestamp.is_none() && binding.spec.state != BindingState::Unscheduled
+}
+
+/// The bindings that are neither unscheduled nor being deleted.
+pub fn selected(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &Arc<Binding>> {
+    bindings.iter().filter(|binding| is_selected(binding))
+}
 
 /// Whether a strategy keeps the placed objects when the placement is deleted.
 #[must_use]

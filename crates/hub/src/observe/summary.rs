@@ -8,7 +8,7 @@ use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::bindings::is_selected;
+use windlass_plan::removal::is_selected;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::transitions::failing;
 

@@ -13,8 +13,8 @@ use windlass_api::placement::{PlacementPolicy, PlacementType, ResourceIdentifier
 use windlass_cluster::ApiError;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
-use windlass_plan::placement::bindings::selected;
 use windlass_plan::placement::plan;
+use windlass_plan::removal::selected;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
 

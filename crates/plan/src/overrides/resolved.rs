@@ -21,7 +21,7 @@ use super::permission::{Effect, granted};
 use super::pinned::{Labels, labels_for};
 use super::version::Version;
 use crate::owner::named_by;
-use crate::placement::bindings::selected;
+use crate::removal::selected;
 
 /// Maximum number of versions without a snapshot that messages name.
 const MAX_NAMED_VERSIONS: usize = 5;

@@ -144,17 +144,6 @@ fn leaves(binding: &Binding, members: &BTreeSet<String>) -> bool {
     !members.contains(&binding.spec.target_cluster)
 }
 
-/// Whether a binding is neither unscheduled nor being deleted.
-#[must_use]
-pub fn is_selected(binding: &Binding) -> bool {
-    binding.metadata.deletion_timestamp.is_none() && binding.spec.state != BindingState::Unscheduled
-}
-
-/// The bindings that are neither unscheduled nor being deleted.
-pub fn selected(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &Arc<Binding>> {
-    bindings.iter().filter(|binding| is_selected(binding))
-}
-
 /// Digest of what a binding asks for; none if its snapshot does not exist or is incomplete.
 #[must_use]
 pub fn digest_of(

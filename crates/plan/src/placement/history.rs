@@ -17,13 +17,13 @@ use windlass_api::{ObjectKey, labels, names};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{self, clusters, index_used};
 
-use super::bindings::is_selected;
 use super::picture::Picture;
 use super::run_facts::{grace, named_index};
 use crate::overrides::pinned::{self, Labels};
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::version::Version;
 use crate::owner::placement_of_run;
+use crate::removal::is_selected;
 
 /// Annotation on an update run, with the name of a run: clusters get the overrides that they had before that one.
 pub const OVERRIDES_BEFORE: &str = "windlass.dev/overrides-before";

@@ -14,9 +14,9 @@ use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
 
-use super::bindings::is_selected;
 use super::picture::Picture;
 use super::writes::PlacementPlan;
+use crate::removal::is_selected;
 
 /// The cached scheduling result for the unselected clusters. The caller must drop it when a cluster changes in a way
 /// that affects the placement.

@@ -11,12 +11,12 @@ use windlass_rollout::run::{Exceptions, version_of};
 use windlass_status::freshness::lag;
 use windlass_status::runs::clusters;
 
-use super::bindings::selected;
 use super::picture::Picture;
 use super::protection::is_protected;
 use crate::binding_status::refused;
 use crate::overrides::resolved::Resolved;
 use crate::overrides::{copies, permission, pinned};
+use crate::removal::selected;
 
 /// Annotation on a binding: the version that its cluster ran before the last update run changed the binding.
 const PREVIOUS_VERSION: &str = "windlass.dev/previous-version";

@@ -8,10 +8,10 @@ use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
 
-use super::bindings::is_selected;
 use super::picture::Picture;
 use super::protection::protects_all;
 use super::waiting::wait_reason;
+use crate::removal::is_selected;
 use crate::removal::{self, Fate};
 
 /// How many clusters a note names with what they wait for.

@@ -23,11 +23,12 @@ use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Facts, Readiness, classify};
 use windlass_status::{freshness, runs};
 
-use super::bindings::{Digests, apply_strategy, selected, staying};
+use super::bindings::{Digests, apply_strategy, staying};
 use super::picture::Picture;
 use super::protection::would_hold;
 use super::{policy, records, summary};
 use crate::overrides::resolved::{Lists, Resolved};
+use crate::removal::selected;
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 

@@ -26,7 +26,7 @@ use windlass_status::transitions::{
     DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
 };
 
-use super::bindings::{Digests, behind, is_selected};
+use super::bindings::{Digests, behind};
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
@@ -35,6 +35,7 @@ use super::{readiness, records};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
+use crate::removal::is_selected;
 use crate::report_back::{self, ReportBackMode};
 use crate::selection::error::SelectError;
 use crate::selection::held::some_of;

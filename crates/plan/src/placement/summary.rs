@@ -12,8 +12,9 @@ use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::defaults::rollout_type;
 use windlass_status::runs;
 
-use super::bindings::{Digests, behind, selected};
+use super::bindings::{Digests, behind};
 use super::picture::Picture;
+use crate::removal::selected;
 use crate::snapshots::LatestSnapshot;
 
 /// The selected clusters that lack the latest snapshot or overrides. `held` names the bindings for which a rolling

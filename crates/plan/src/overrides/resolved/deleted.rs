@@ -22,7 +22,7 @@ use windlass_render::ObjectId;
 use super::Resolved;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, parent_of_named};
-use crate::placement::bindings::selected;
+use crate::removal::selected;
 
 impl Resolved {
     /// The overrides that bindings name but that no longer apply, each with the last of its named snapshots.
