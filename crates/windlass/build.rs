@@ -1,4 +1,4 @@
-//! Compiles what makes the randomness of simulations repeatable; it is linked into the package's integration tests only.
+//! Compiles the C code that makes random numbers repeatable in simulations. Only integration tests link it.
 
 fn main() {
     println!("cargo::rerun-if-changed=tests/simulation/getrandom.c");

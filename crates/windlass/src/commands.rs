@@ -78,7 +78,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// Checks for required arguments that the parser does not know as such.
+    /// Checks the required arguments that clap can't enforce.
     pub fn check(&self) -> Result<(), Failure> {
         match self {
             Self::Join(args) => args.check(),

@@ -2,7 +2,7 @@
 
 use windlass_client::Failure;
 
-/// Ends a command with an exit code that has a meaning of its own.
+/// An error that ends a command with a specific exit code.
 #[derive(Debug)]
 pub struct Exit {
     pub code: u8,
@@ -11,7 +11,7 @@ pub struct Exit {
 }
 
 impl Exit {
-    /// A mistake in the command line that the parser can't detect. It has the same code as those that it can.
+    /// A usage error that clap can't detect. It has the same exit code as clap's errors.
     pub fn usage(message: &str) -> Self {
         Self {
             code: 2,

@@ -1,4 +1,4 @@
-//! Adds clusters to a fleet, and has what the commands about member clusters share.
+//! Code that the commands for member clusters share, including joining.
 
 pub mod cleanup;
 pub mod join;

@@ -35,7 +35,7 @@ struct Cli {
 /// Runs a command within this process: `windlass join member-1 …`.
 ///
 /// # Errors
-/// What the command fails with.
+/// The arguments are invalid, or the command fails.
 pub async fn execute(args: &[&str]) -> Result<(), Failure> {
     Cli::try_parse_from(args)?.command.run().await
 }
@@ -57,7 +57,7 @@ fn parse() -> Cli {
     Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
 }
 
-/// The program.
+/// Runs the command from the process's arguments, and returns its exit code.
 #[must_use]
 pub fn main() -> ExitCode {
     clock::install_crypto();
@@ -74,10 +74,10 @@ pub fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    // A panic prints its own message; blocking work is not waited for then, either.
+    // A panic prints its own message. Exit without waiting for blocking tasks.
     let result = std::panic::catch_unwind(AssertUnwindSafe(|| runtime.block_on(cli.command.run())))
         .unwrap_or_else(|_| std::process::exit(clock::PANICKED));
-    // Not dropped: that would wait for name look-ups that hang.
+    // Dropping the runtime would wait for DNS lookups that hang.
     runtime.shutdown_background();
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -1,4 +1,4 @@
-//! The one binary.
+//! The `windlass` binary: the hub, the operator and the CLI.
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

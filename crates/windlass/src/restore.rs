@@ -1,4 +1,4 @@
-//! What runs on a cluster, brought back to the hub that has lost it. The cluster is only read.
+//! Restores objects that the hub has lost from a cluster that still runs them. The cluster is only read.
 //!
 //! 1. [`read`] reads the manifests off the cluster's objects.
 //! 2. [`check`] finds out whether a placement would select just these once they are on the hub.
@@ -24,9 +24,8 @@ pub use self::write::write;
 /// An object as the hub had it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Object {
-    /// Which.
     pub id: ManifestId,
-    /// What is stored of it in a snapshot.
+    /// The object in the form that snapshots store.
     pub manifest: Value,
 }
 
@@ -40,7 +39,7 @@ impl Object {
     }
 }
 
-/// Whether some manifests are just these objects.
+/// Whether the manifests are exactly these objects.
 pub fn is_same<'a>(
     objects: &[Object],
     manifests: impl ExactSizeIterator<Item = &'a Manifest>,
@@ -53,7 +52,7 @@ pub fn is_same<'a>(
         })
 }
 
-/// A refusal: what is wrong, before anything was written.
+/// The error message for problems that were found before anything was written.
 pub fn refused(problems: &[String]) -> String {
     format!("nothing was changed:\n  {}", problems.join("\n  "))
 }

@@ -102,7 +102,7 @@ pub fn answer(command: fn() -> Command) {
     }
 }
 
-/// What an argument names.
+/// The kind of name that an argument takes.
 #[derive(Clone, Copy)]
 enum Names {
     Placements,
@@ -115,7 +115,7 @@ enum Names {
 
 fn with_names(command: Command) -> Command {
     let name = command.get_name().to_owned();
-    // The variables that the command itself reads, in its order.
+    // The environment variables that the command reads, in order of precedence.
     let is_about_members = command
         .get_arguments()
         .any(|arg| arg.get_id() == "hub_kubeconfig");
@@ -150,8 +150,8 @@ fn with_names(command: Command) -> Command {
 }
 
 impl Names {
-    /// What the unfinished name of a placement or run has up to its last slash, and the namespace to list.
-    /// `chosen` is the value of `-n`. None if the word can't be completed.
+    /// Returns the typed part of a placement or run name up to its last slash, and the namespace to list. `chosen` is
+    /// the value of `-n`. Returns `None` if the word can't be completed.
     fn prefix(self, words: &[String], chosen: Option<String>) -> Option<(String, Option<String>)> {
         let kinds = match self {
             Self::Placements => &PLACEMENTS,

@@ -1,4 +1,4 @@
-//! `windlass convert`: manifests for other operators as manifests of our kinds. Nothing is asked of a cluster.
+//! `windlass convert`: converts the manifests of other operators to Windlass kinds, without contacting a cluster.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,6 @@ pub struct Args {
     file: PathBuf,
 }
 
-/// What a manifest becomes.
 #[derive(Debug, Default, PartialEq)]
 struct Converted {
     objects: Vec<Value>,
@@ -33,7 +32,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
         let name = named(&object);
         let converted = convert(object, &crds).map_err(|error| format!("{name}: {error}"))?;
         for field in converted.left_out {
-            // Not in the output, which is read by kubectl.
+            // Write to stderr, because kubectl reads stdout.
             eprintln!("windlass: {name}: {field} has no counterpart and is left out");
         }
         for object in converted.objects {
@@ -43,7 +42,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
     stdio::print(&text)
 }
 
-/// Removes a field, named as in messages: `spec.list[0].field`.
+/// Removes the field at a path such as `spec.list[0].field`.
 fn remove(object: &mut Value, field: &str) {
     let pointer = format!(
         "/{}",
@@ -93,7 +92,7 @@ fn convert(object: Value, crds: &[Value]) -> Result<Converted, Failure> {
     Ok(converted)
 }
 
-/// The fields of a spec, each taken once; what is left has no counterpart.
+/// The fields of a spec. Conversion takes the ones it knows; the remaining ones have no counterpart.
 struct Fields {
     metadata: Value,
     spec: Map<String, Value>,
@@ -160,7 +159,7 @@ fn repository(object: Value) -> Converted {
         objects.push(secret(&own, "Opaque", json!({ "ca.crt": authority })));
     }
     let skips = fields.take("insecureSkipVerify") == Some(Value::Bool(true));
-    // What it was called first, and the other way round.
+    // `tlsVerify` is the older, inverted form of this field.
     if fields.take("tlsVerify") == Some(Value::Bool(false)) || skips {
         spec.insert("insecureSkipVerify".to_owned(), true.into());
     }

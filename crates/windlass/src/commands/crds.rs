@@ -39,7 +39,7 @@ mod tests {
 
     use super::*;
 
-    /// Kustomize takes no file from outside of a folder.
+    /// Kustomize can't read files outside its folder, so the operator needs a copy.
     #[test]
     fn the_operators_folder_has_the_same_crd() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -50,7 +50,7 @@ mod tests {
         );
     }
 
-    /// The places of the descriptions in a schema.
+    /// Collects the paths of the fields that have a description.
     fn described(schema: &Value, at: &str, into: &mut BTreeSet<String>) {
         let Some(fields) = schema.as_object() else {
             return;
@@ -93,7 +93,7 @@ mod tests {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
         let expected = files().unwrap();
         let list = std::fs::read_to_string(dir.join("kustomization.yaml")).unwrap();
-        // Two files more: the list, with which kustomize applies the others, and the descriptions in Russian.
+        // The two extra files are kustomization.yaml and the Russian descriptions.
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), expected.len() + 2);
         for (name, text) in expected {
             assert!(

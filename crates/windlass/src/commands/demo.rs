@@ -1,4 +1,4 @@
-//! `windlass demo`: a hub and simulated clusters in one process, an app placed on them, and changes that roll through.
+//! `windlass demo`: runs a hub and simulated clusters in one process, places an app, and rolls out changes.
 
 mod app;
 mod step;
@@ -21,7 +21,7 @@ use crate::serve::log::{self, LogFormat};
 use crate::serve::{dashboard, hub};
 use crate::terminal::stdio::print_line;
 
-/// Users go on with `kubectl apply --server-side`, and own what the demo has applied.
+/// The same manager as `kubectl apply --server-side`, so that users can change the demo's objects without conflicts.
 const FIELD_MANAGER: &str = "kubectl";
 
 #[derive(clap::Args)]
@@ -88,7 +88,6 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-/// Runs the steps.
 async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
     let steps = Steps::watch(client, scene.members().count());
@@ -114,7 +113,6 @@ async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Commands to try.
 fn suggest_commands(scene: &Scene) {
     let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
     let (windlass, hub) = (itself.display(), scene.kubeconfig("hub"));

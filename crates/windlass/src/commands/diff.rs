@@ -122,7 +122,7 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
     print(stream::iter(from_statuses(state, targets)).boxed()).await
 }
 
-/// What each chosen cluster should have.
+/// The desired state of each chosen cluster.
 fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, Target>, Failure> {
     let (state, key) = (&visible.state, visible.state.picture.key());
     let targets = match visible.refusal {
@@ -148,7 +148,8 @@ fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, 
     Err(format!("placement {key} does not select cluster {cluster}; to see its clusters: windlass plan {key}{flags}").into())
 }
 
-/// The results for a user who can't read the clusters. Only `Ready` shows such a user that no override is pending.
+/// Builds the results from the placement's status, for a user who can't read the clusters. For that user, only `Ready`
+/// proves that no override is pending.
 fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
     let placement = &state.picture.placement;
     let of_conditions = || Readiness::of(placement, &placement.status.clone().unwrap_or_default());

@@ -1,5 +1,5 @@
-//! `windlass drain`: nothing new comes to a cluster, and what is there goes within the disruption budgets.
-//! The hub does the work; this asks for it, and tells how it goes and what stays.
+//! `windlass drain`: cordons a cluster and evicts its placements within their disruption budgets. The hub does the
+//! work; this command creates the evictions, and reports their progress and the placements that remain.
 
 mod rights;
 mod survey;
@@ -34,13 +34,12 @@ use crate::fleet::taint::cordon_taint;
 use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
-/// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-drain";
-/// How often one looks at what the hub has said, at first and after news.
+/// The poll interval at the start and after each change.
 const PERIOD: Duration = Duration::from_millis(500);
-/// How often while nothing happens.
+/// The poll interval backs off to this value while nothing changes.
 const LONGEST_PERIOD: Duration = Duration::from_secs(5);
-/// How often an eviction of one binding is made anew after one that has failed.
+/// The maximum number of evictions for one binding. Each failed eviction is followed by one with a new name.
 const TRIES: u32 = 20;
 
 #[derive(clap::Args)]
@@ -113,7 +112,6 @@ async fn cordon(hub: &Writer, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The evictions, as they change.
 async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
     let api: Api<Eviction> = Api::all(hub.client().clone());
     let cache = Cache::start(
@@ -127,20 +125,19 @@ async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure>
     Ok(cache)
 }
 
-/// How one placement fares.
+/// The progress of one placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
-    /// Its eviction is not decided yet.
+    /// The hub has not processed the eviction yet.
     Asked,
-    /// Its eviction waits; why.
+    /// The eviction is blocked, for this reason.
     Waits(String),
-    /// Its binding goes; what that waits for.
+    /// The placement was evicted and its binding is being deleted. Holds the reason if the deletion is waiting.
     Goes(Option<String>),
-    /// The same without an eviction: its removal had already begun.
+    /// The binding was already being removed, so it needs no eviction.
     Leaves(Option<String>),
-    /// It is not on the cluster any more.
     Gone,
-    /// Nothing comes of its eviction; why.
+    /// The eviction failed, for this reason.
     Failed(String),
 }
 
@@ -184,7 +181,7 @@ impl Drain {
             .await
     }
 
-    /// Does something that the API server may be away for, as long as there is time.
+    /// Retries a request after transient errors, until the drain times out.
     async fn insist<T>(
         &self,
         doing: &str,
@@ -201,7 +198,7 @@ impl Drain {
         }
     }
 
-    /// Has the items evicted, and waits for that. Those that nothing comes of.
+    /// Evicts the items and waits for them. Returns those whose eviction failed.
     async fn evict(&self, items: &[Item]) -> Result<Vec<Stays>, Failure> {
         for item in items.iter().filter(|item| item.evict) {
             if item.tolerates {
@@ -226,12 +223,12 @@ impl Drain {
                 }
                 let step = match self.step(item).await {
                     Ok(step) => step,
-                    // The hub's API server may be away for a moment.
+                    // Ignore a short outage of the hub's API server.
                     Err(error) if error.is_outage() => continue,
                     Err(error) => return Err(api_failure("reading a binding", &error)),
                 };
                 if reported.get(item.placement.as_str()) != Some(&step) {
-                    // That it has only just been asked is no news.
+                    // A pending eviction is not worth a line.
                     if step != Step::Asked {
                         print_line(&format!("{}: {}", item.placement, describe(&step)));
                     }
@@ -263,8 +260,7 @@ impl Drain {
         Ok(items.iter().filter_map(failed).collect())
     }
 
-    /// Sees to it that there is an eviction of an item that is not over, or has done its work: one that an
-    /// earlier run has made, or a new one.
+    /// Creates an eviction for the item, unless an earlier run left one that is pending or has succeeded.
     async fn ask(&self, item: &Item) -> Result<(), ApiError> {
         for name in names_of(item, &self.cluster) {
             let known = match self.evictions.get(&ObjectKey::cluster(&name)) {
@@ -320,7 +316,7 @@ impl Drain {
         }
     }
 
-    /// The binding of an item, as long as it is the same one.
+    /// Reads the item's binding. Returns `None` if it was deleted or recreated.
     async fn live(&self, item: &Item) -> Result<Option<Binding>, ApiError> {
         let ObjectKey { namespace, name } = &item.binding;
         let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
@@ -378,8 +374,8 @@ impl Drain {
     }
 }
 
-/// Names of the evictions of an item, in the order in which they are tried. They follow from the binding, so
-/// that a later run goes on with them, and one that has come back is evicted anew.
+/// The names to try for an item's eviction, in order. They derive from the binding's UID, so a later run finds the same
+/// evictions, and a recreated binding gets new ones.
 fn names_of(item: &Item, cluster: &str) -> impl Iterator<Item = String> {
     (0..TRIES).map(move |number| {
         let unique = Digest::of_bytes(format!("{}/{number}", item.uid).as_bytes()).to_string();
@@ -392,7 +388,7 @@ fn condition(eviction: &Eviction, type_: EvictionCondition) -> Option<&Condition
     find(conditions, type_.as_str())
 }
 
-/// Whether nothing comes of an eviction: it is not valid, or was not allowed and does not wait.
+/// Whether the eviction is invalid, or was denied and won't be retried.
 fn has_failed(eviction: &Eviction) -> bool {
     [EvictionCondition::Valid, EvictionCondition::Executed]
         .into_iter()
@@ -400,7 +396,7 @@ fn has_failed(eviction: &Eviction) -> bool {
         .any(|condition| condition.status == "False")
 }
 
-/// How an eviction stands that is not over.
+/// The progress of an unfinished eviction.
 fn of_open(eviction: &Eviction) -> Step {
     let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
     match condition(eviction, EvictionCondition::Executed) {
@@ -409,7 +405,6 @@ fn of_open(eviction: &Eviction) -> Step {
     }
 }
 
-/// Why nothing comes of an eviction.
 fn message(eviction: &Eviction) -> String {
     let reported = condition(eviction, EvictionCondition::Executed)
         .or_else(|| condition(eviction, EvictionCondition::Valid));

@@ -100,14 +100,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What the hub found on the cluster before it let go of it.
+/// The hub's last report about the cluster before it left.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Found {
     /// Another hub manages the cluster.
     is_elsewhere: bool,
     /// The cluster is the hub's own.
     is_the_hub: bool,
-    /// Whether what was placed is there, in words.
+    /// Whether the placed objects are as expected, and the hub's message about them.
     kept: Option<(bool, String)>,
 }
 
@@ -179,11 +179,11 @@ impl LeaveWatch {
         let until = clock::monotonic() + timeout;
         let (mut passed_on, mut gives_up) = (0, false);
         let left = wait::poll(until, PERIOD, async || {
-            // In this order: once it is gone, everything was said.
+            // Check for the deletion first, so that the messages read below include the last one.
             let gone = self.is_gone();
             let messages = self.messages.lock().clone();
             for (how, message) in &messages[passed_on..] {
-                // Of a cluster that is given up, one line is enough.
+                // Print only one line about an abandoned cluster.
                 match how {
                     Leaving::Left => print_line(message),
                     Leaving::LeftBehind if gives_up => {}
@@ -195,7 +195,7 @@ impl LeaveWatch {
             if gone {
                 return Ok(Some(messages.iter().all(|(how, _)| *how == Leaving::Left)));
             }
-            // The hub's API server may be away for a moment; the deletion goes on without us.
+            // Ignore a short outage of the API server: the deletion continues without this command.
             match self.cache.failure().filter(|error| !error.is_outage()) {
                 Some(error) => Err(api_failure("watching the MemberCluster", &error)),
                 None => Ok(None),
@@ -228,7 +228,7 @@ fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
     Some((how, joined.message.clone()))
 }
 
-/// The first of what a message lists, and how much more there is.
+/// Shortens a list in a message to two items and the number of the others.
 fn shortened(message: &str) -> String {
     let mut parts = message.split("; ");
     let first: Vec<&str> = parts.by_ref().take(2).collect();

@@ -1,4 +1,4 @@
-//! `windlass migrate`: the hub does the work; this asks for it and tells what it waits for.
+//! `windlass migrate`: requests a change of the delivery mode, and reports the hub's progress.
 
 use std::time::Duration;
 
@@ -21,11 +21,9 @@ use crate::fleet::join::{self, register};
 use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
-/// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-migrate";
-/// How often one looks at what the hub has said.
 const PERIOD: Duration = Duration::from_millis(500);
-/// Condition with what the hub waits for.
+/// The condition that says what the migration is waiting for.
 const MIGRATING: &str = "Migrating";
 
 #[derive(clap::Args)]
@@ -91,7 +89,6 @@ impl Mode {
     }
 }
 
-/// Reads who an agent is.
 fn identity(text: &str) -> Result<Identity, String> {
     let what = "use User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME";
     let (kind, name) = text.split_once(':').ok_or(what)?;
@@ -146,7 +143,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     wait(&hub, &args).await
 }
 
-/// Asks the hub for the change.
+/// Requests the migration with an annotation.
 async fn mark(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let mark = |cluster: &mut MemberCluster| {
         let marked = update::annotate(cluster, labels::MIGRATE_TO, args.to.value());
@@ -176,7 +173,7 @@ async fn start_push(
     let rules = join::rights(&args.rights)?;
     let candidate = Candidate::check(hub, (name, Some(cluster)), member, args.replace).await?;
     let address = args.address.resolve(hub, name, &candidate).await?;
-    // Before there are credentials: without the mark, the hub would clear them away.
+    // Annotate first: the hub deletes the credentials of a pull cluster that is not migrating.
     mark(hub, args).await?;
     let mut joining = Joining::of(hub, &args.hub.files(), name, args.take_over).await?;
     let made = join::make_credentials(hub, name, (&candidate, &address), &rules, &mut joining);
@@ -193,7 +190,7 @@ async fn start_push(
     Ok(())
 }
 
-/// Passes on what the hub says, until it is done.
+/// Prints the hub's messages until the migration is done.
 async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let until = clock::monotonic() + args.timeout;
     let mut last = String::new();
@@ -244,7 +241,7 @@ fn waits_for(cluster: &MemberCluster) -> Option<String> {
     Some(migrating.message.clone())
 }
 
-/// What is left on a cluster of the mode that it had.
+/// The hub's message about leftovers of the previous mode on the cluster.
 fn left_behind(cluster: &MemberCluster) -> Option<&str> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
     let migrated = conditions

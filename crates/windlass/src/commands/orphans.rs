@@ -1,5 +1,5 @@
-//! `windlass orphans`: what is on member clusters though no placement of the hub stands for it any more, as after a
-//! restore from a backup or a placement that was lost; deleted or adopted on request.
+//! `windlass orphans`: lists, deletes or adopts objects on member clusters that no placement owns, for example after
+//! the hub was restored from a backup.
 
 mod adopt;
 mod delete;
@@ -24,7 +24,6 @@ use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 use crate::terminal::output::Output;
 
-/// How we appear in managedFields on the hub.
 const FIELD_MANAGER: &str = "windlass-orphans";
 
 #[derive(clap::Args)]
@@ -92,10 +91,10 @@ struct Which {
 }
 
 impl Which {
-    /// The orphan of that name among what was found on its cluster.
+    /// Finds the chosen orphan in the results for its cluster.
     ///
     /// # Errors
-    /// When there is none, or it is not to be touched.
+    /// The orphan does not exist, the cluster could not be checked, or an unreadable object may own the same objects.
     fn among<'a>(&self, found: &'a Found) -> Result<&'a Orphan, Failure> {
         if let Some(unasked) = found
             .unasked
@@ -138,14 +137,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-/// What is listed, for programs.
+/// The list as JSON or YAML.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Listed<'a> {
     orphans: Vec<View<'a>>,
-    /// Bindings of placements that do not exist, where the cluster has nothing of these.
+    /// Bindings whose placement does not exist and has no objects on the cluster.
     bindings: Vec<IdleView<'a>>,
-    /// Clusters of which nothing is known.
+    /// Clusters that could not be checked.
     unasked: &'a [Unasked],
     /// Bindings and AppliedWorks that can't be read.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
@@ -166,7 +165,7 @@ struct IdleView<'a> {
 struct View<'a> {
     cluster: &'a str,
     applied_work: &'a str,
-    /// `NAMESPACE/NAME` of a ResourcePlacement; null when it does not say.
+    /// `NAMESPACE/NAME` for a ResourcePlacement; null if the placement is unknown.
     placement: Option<String>,
     objects: usize,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -96,7 +96,7 @@ impl Args {
 struct Report<'a> {
     #[serde(flatten)]
     view: &'a View,
-    /// What the selectors match and clusters don't get.
+    /// Objects that match the selectors, but are not placed.
     #[serde(rename = "leftOut")]
     left_out: Vec<left_out::Row>,
     /// Requests that were sent to the hub, by verb.
@@ -164,7 +164,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What was sent so far, by verb.
+/// Counts the requests so far, by verb.
 fn requests(registry: &Registry) -> BTreeMap<String, u64> {
     let mut sent = BTreeMap::new();
     for family in registry.gather() {

@@ -1,5 +1,5 @@
-//! `windlass recover`: clusters that keep a version of a placement which the hub does not know, as after a restore
-//! from a backup; and whose version counts.
+//! `windlass recover`: shows the clusters that keep a version of a placement that the hub does not know, for example
+//! after a restore from a backup, and lets the user choose which version wins.
 
 mod accept;
 mod agent;
@@ -30,7 +30,6 @@ use crate::restore::kept::Kept;
 use crate::terminal::output::Output;
 use crate::terminal::stdio::print_line;
 
-/// How we appear in managedFields.
 pub const FIELD_MANAGER: &str = "windlass-recover";
 
 #[derive(clap::Args)]
@@ -79,7 +78,7 @@ enum Accept {
     Cluster,
 }
 
-/// Which bindings are meant.
+/// The bindings that the command line selects.
 struct Of {
     placement: Option<ObjectKey>,
     namespace: String,
@@ -101,7 +100,7 @@ impl Args {
         })
     }
 
-    /// This command with its flags, but for what is accepted.
+    /// This command line without `--accept`.
     fn command(&self) -> String {
         let mut command = "windlass recover".to_owned();
         if let Some(placement) = &self.placement {
@@ -158,7 +157,7 @@ async fn show(
             let wanted = Wanted::read(hub, &all, filter).await;
             differences::read(&Arc::new(members), &all, &wanted).await
         }
-        // Who may not ask clusters sees what is kept all the same.
+        // Users who can't reach the clusters still see which versions they keep.
         Err(why) => all.iter().map(|_| Err(why.to_string())).collect(),
     };
     let views: Vec<text::View> = all

@@ -8,7 +8,6 @@ use windlass_views::reference::PLACEMENTS;
 use crate::flags::namespace::At;
 use crate::terminal::stdio::print_line;
 
-/// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-rollback";
 
 #[derive(clap::Args)]

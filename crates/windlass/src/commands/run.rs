@@ -1,5 +1,4 @@
-//! `windlass run`: staged update runs, as a person watches and steers them. It asks for no more rights than
-//! on the kinds of runs.
+//! `windlass run`: watches and controls staged update runs. It needs rights only on the kinds for update runs.
 
 mod act;
 mod list;
@@ -21,7 +20,6 @@ use crate::flags::namespace::At;
 use crate::flags::{reference, values};
 use crate::terminal::output::Output;
 
-/// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-run";
 
 #[derive(clap::Args)]
@@ -150,7 +148,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             let hub = of.at.hub(FIELD_MANAGER).await?;
             let mut view = view::of(&of.read(&hub).await?);
             let placements: Api<Placement> = api_in(hub.client().clone(), &of.at.namespace);
-            // Who may read runs alone sees what they say.
+            // Users who can't read the placement still see the run's own status.
             if let Ok(Some(placement)) = placements.get_opt(&view.placement).await {
                 view.explain(&placement);
             }

@@ -1,5 +1,5 @@
-//! `windlass status`: how placements fare, or one of them on each cluster; and how Addons and objects of other kinds
-//! do. Of each: what it waits for, since when, and when that times out.
+//! `windlass status`: shows the status of placements, Addons and objects of other kinds: what each one is waiting for,
+//! since when, and when that times out.
 
 mod idle;
 mod missing;
@@ -305,7 +305,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
     silence::mark(client, std::slice::from_mut(&mut placement)).await;
     let (clocks, unknown) = match read::clocks(client, &placement).await {
         Ok(clocks) => (Some(clocks), String::new()),
-        // Who may read placements alone sees what they say.
+        // Users who can read only placements still see the status.
         Err(error) => {
             let why = format!(
                 "can't determine when clusters time out: {}\n",
@@ -319,7 +319,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         text += &format!("\n{}", placement::resources(&placement));
         text += &match left_out::read(client, &placement, args.selection.filter()?).await {
             Ok(rows) => left_out::text(&rows, true),
-            // Who may read placements alone sees the note in the status.
+            // Users who can read only placements still see the note in the status.
             Err(why) => format!("\n{}\n", line(&why)),
         };
     }

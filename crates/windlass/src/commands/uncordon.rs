@@ -1,4 +1,4 @@
-//! `windlass uncordon`: the end of a drain.
+//! `windlass uncordon`: removes the taint that `windlass drain` has set.
 
 use kube::{Api, ResourceExt};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
@@ -47,7 +47,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let api: Api<Eviction> = Api::all(hub.client().clone());
     let all = match once::list(&api, None).await {
         Ok(all) => all,
-        // The taint is off, and that was what was asked for.
+        // The taint is removed, so the command has succeeded.
         Err(error) => {
             let why = api_failure("listing evictions", &error);
             print_line(&format!(

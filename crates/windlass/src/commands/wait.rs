@@ -115,7 +115,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     all.try_collect().await
 }
 
-/// What counts as ready.
+/// The criteria for readiness.
 #[derive(Clone, Copy)]
 struct Terms<'a> {
     /// Without a filter, only the status is read.
@@ -178,7 +178,7 @@ async fn until_settled(
     }
 }
 
-/// What the status says. With `--status-form=kubefleet`, it has no summary.
+/// The readiness according to the status. With `--status-form=kubefleet`, it is derived from the conditions.
 fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
     let status = placement.status.clone().unwrap_or_default();
     let reported = Readiness::reported(placement);

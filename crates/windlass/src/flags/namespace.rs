@@ -25,15 +25,14 @@ pub struct At {
 }
 
 impl At {
-    /// A writer on the hub. Whether it is one shows by what it answers: people who steer runs may not be
-    /// allowed to look at anything else.
+    /// Connects without checking that the server is a hub, because users who control runs may have no other rights.
     pub async fn hub(&self, field_manager: &'static str) -> Result<Writer, Failure> {
         let kubeconfig = self.connection.files().read()?;
         let client = windlass_client::connect(kubeconfig).await?;
         Ok(Writer::new(client, field_manager))
     }
 
-    /// The object that a word names. Its namespace becomes that of the command.
+    /// Resolves an object's name, and makes its namespace the namespace of the command.
     pub fn enter(&mut self, word: &str, kinds: &'static Kinds) -> Result<ObjectKey, Failure> {
         let key = reference::key(
             &reference::parse(word, kinds)?,
@@ -44,7 +43,7 @@ impl At {
         Ok(key)
     }
 
-    /// What another command about the same hub and namespace needs.
+    /// The flags that a suggested command needs to reach the same hub and namespace.
     pub fn flags(&self) -> String {
         let mut flags = String::new();
         if !self.namespace.is_empty() {

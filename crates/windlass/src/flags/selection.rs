@@ -1,4 +1,4 @@
-//! What may be placed: the same flags for the hub and for the preview.
+//! The flags that limit what can be placed. The hub and the previews share them.
 
 use windlass_client::Failure;
 use windlass_hub::{ApiFilter, Confinement};
@@ -51,7 +51,6 @@ pub struct SelectionFlags {
 }
 
 impl SelectionFlags {
-    /// What the flags say.
     pub fn filter(&self) -> Result<ApiFilter, Failure> {
         let filter = ApiFilter::new(
             &self.skipped_propagating_apis,

@@ -15,10 +15,10 @@ pub fn warn_if_set(flag: &str, is_given: bool) {
     }
 }
 
-/// Reads a time as Go writes it (`1h30m`, `90s`, `1.5m`, `500ms`), or as a number of seconds. Has to be above 0.
+/// Parses a positive duration in Go's format (`1h30m`, `90s`, `1.5m`, `500ms`), or a number of seconds.
 ///
 /// # Errors
-/// What a time looks like.
+/// The text is not a positive duration.
 pub fn seconds(text: &str) -> Result<Duration, String> {
     let whole = text
         .parse::<u32>()
@@ -29,10 +29,10 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "use a duration such as 60, 60s, 5m or 1h30m".to_owned())
 }
 
-/// Reads a truth value as Go does.
+/// Parses a boolean as Go does.
 ///
 /// # Errors
-/// What one looks like.
+/// The text is invalid. The message shows valid examples.
 pub fn yes(text: &str) -> Result<bool, String> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
@@ -41,10 +41,10 @@ pub fn yes(text: &str) -> Result<bool, String> {
     }
 }
 
-/// Reads an address to listen on as Go does: `:8080` means every interface, `0` means nowhere.
+/// Parses a listen address as Go does: `:8080` means every interface, and `0` turns the listener off.
 ///
 /// # Errors
-/// What one looks like.
+/// The text is invalid. The message shows valid examples.
 pub fn address(text: &str) -> Result<Option<SocketAddr>, String> {
     let whole = match text {
         "0" | "" => return Ok(None),

@@ -35,9 +35,8 @@ use crate::flags::values;
 use crate::kubernetes::{connect, wait};
 use crate::terminal::stdio::print_line;
 
-/// How we appear in managedFields.
 const FIELD_MANAGER: &str = "windlass-join";
-/// How long a member's API server may take until something new works there.
+/// How long to wait for new rights, kinds and tokens to take effect on a member.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often to check whether an earlier cluster has left.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -88,7 +87,7 @@ impl Args {
     }
 }
 
-/// A name that a MemberCluster, and a label, may have.
+/// Accepts a name that is valid both for a MemberCluster and as a label value.
 fn cluster_name(text: &str) -> Result<String, String> {
     if text.len() < 64 && names::is_object_name(text) {
         return Ok(text.to_owned());
@@ -132,8 +131,8 @@ pub async fn join(args: Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A cluster that has an agent does not lose it by the way. An agent that is about to take over would deliver to the
-/// replaced cluster.
+/// Rejects a cluster that has an agent, so that `join` never changes the mode by accident. Also rejects `--replace`
+/// during a migration to pull mode, because the agent would deliver to the replaced cluster.
 fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
     let (name, flags) = (cluster.name_any(), suggest::flags());
     let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
@@ -151,7 +150,7 @@ fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
     .into())
 }
 
-/// Says what stays on a cluster that has lost its name. Nothing is sent to that cluster: it may no longer exist.
+/// Warns about the apps that remain on a replaced cluster. Does not contact that cluster, which may no longer exist.
 pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
     let Some(other) = &candidate.replaces else {
         return;
@@ -172,7 +171,7 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// Reports that they are stored, or else removes a new account.
+    /// Reports that the credentials are stored. If storing failed, removes a newly created account.
     pub async fn finish(
         &self,
         hub: &Writer,
@@ -262,7 +261,7 @@ async fn grant(
     Ok((secret, stored))
 }
 
-/// The rules for the hub: all, or those of a file and the few that it can't do without.
+/// The hub's RBAC rules: all rights, or the rules in a file plus the minimum that the hub needs.
 pub fn rights(choice: &str) -> Result<Value, Failure> {
     if choice == "all" {
         return Ok(install::all_rights());
@@ -271,7 +270,7 @@ pub fn rights(choice: &str) -> Result<Value, Failure> {
     chosen_rights(chosen).map_err(|error| format!("--rights {choice}: {error}").into())
 }
 
-/// The rules of a list, or of the one role among objects.
+/// Extracts the rules from a plain list, or from the only role among the objects.
 fn chosen_rights(chosen: Vec<Value>) -> Result<Value, Failure> {
     let has_rules = |value: &Value| value.is_array() || value["rules"].is_array();
     let mut found = chosen.into_iter().filter(has_rules);
@@ -328,7 +327,7 @@ fn check_rule(rule: &Value) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What an earlier cluster of this name leaves is cleaned up first: its end would take the new one along.
+/// Waits until an earlier cluster of this name has left. Otherwise, its cleanup would also remove the new one.
 async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<(), Failure> {
     let until = clock::monotonic() + timeout;
     let mut reported = false;
@@ -356,7 +355,7 @@ async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<
     })
 }
 
-/// Waits while another hub gives the cluster up. Fails when it keeps it.
+/// Waits while another hub releases the cluster. Fails if that hub keeps it.
 async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
     let until = clock::monotonic() + READY_TIMEOUT;
     let passes = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
@@ -369,7 +368,7 @@ async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
     })
 }
 
-/// The hub's account, and in between the claim: from then on no other hub removes the account.
+/// Installs the hub's account and claims the cluster. After the claim, no other hub removes the account.
 async fn install_on_member(
     hub: &Writer,
     member: &Writer,
@@ -422,7 +421,7 @@ fn is_passing(error: &ApiError) -> bool {
     error.is_outage() || matches!(error, ApiError::Conflict(_) | ApiError::AlreadyExists(_))
 }
 
-/// A token that does not expire, for a cluster that grants none for long. Without it the short one has to do.
+/// Creates a permanent token, for a cluster that issues only short-lived ones. Warns and returns `None` on failure.
 async fn lasting_token(member: &Writer) -> Option<String> {
     match make_token(member).await {
         Ok(token) => Some(token),
@@ -450,7 +449,7 @@ async fn make_token(member: &Writer) -> Result<String, Failure> {
     token.ok_or_else(|| "the member did not add a token to the Secret".into())
 }
 
-/// What the hub removed when the cluster left the last time would take along what is applied now.
+/// Fails while the ClusterRole from an earlier join is being deleted. Its deletion would cascade to the new objects.
 async fn earlier_rights_are_gone(member: &Writer) -> Result<(), ApiError> {
     let role: Option<ClusterRole> = member.get(None, install::SERVICE_ACCOUNT).await?;
     match role {
@@ -486,7 +485,7 @@ async fn served(member: &Client) -> Result<(), ApiError> {
         .map_err(ApiError::from_kube)
 }
 
-/// Tries until it works; rights and kinds take a moment to be known.
+/// Retries after any error, because new rights and kinds take a moment to propagate.
 async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
     let until = clock::monotonic() + READY_TIMEOUT;
     wait::retry(until, Duration::from_millis(100), |_| true, attempt).await

@@ -15,7 +15,7 @@ use windlass_sim::{Certificate, Node, Server, Workloads};
 use super::join;
 use crate::kubernetes::crds;
 
-/// Clusters that join at once.
+/// How many clusters join concurrently.
 const AT_ONCE: usize = 16;
 
 #[derive(Parser)]
@@ -24,7 +24,7 @@ struct Join {
     args: join::Args,
 }
 
-/// The folder of the kubeconfigs. One that nobody asked for goes with this.
+/// The folder for the kubeconfigs. A temporary one is deleted on drop.
 pub struct Folder {
     pub path: PathBuf,
     is_temporary: bool,
@@ -43,7 +43,7 @@ pub fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
     let path = given.unwrap_or_else(|| {
         std::env::temp_dir().join(format!("windlass-demo-{}", std::process::id()))
     });
-    // Kubeconfigs with tokens come into it. A temporary one of that name may be somebody else's.
+    // The kubeconfigs contain tokens, so never reuse a temporary folder: another user may own it.
     let mut builder = DirBuilder::new();
     let builder = builder.mode(0o700).recursive(!is_temporary);
     let made = builder.create(&path);
@@ -51,14 +51,14 @@ pub fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
     Ok(Folder { path, is_temporary })
 }
 
-/// Both ends of every connection are in this process: as many as the system lets it have.
+/// Raises the limit on open files to the maximum, because both ends of every connection are in this process.
 pub fn allow_many_connections() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
         current: limit.maximum,
         ..limit
     };
-    // If the system refuses, a few clusters do without.
+    // The default limit is enough for a small fleet.
     let _ = setrlimit(Resource::Nofile, raised);
 }
 
@@ -94,11 +94,11 @@ pub async fn join_all(scene: &Scene, labels: impl Fn(usize) -> [String; 2]) -> R
 /// How long pods take until they are ready.
 const READY_AFTER: Duration = Duration::from_secs(1);
 
-/// The servers. They end when this is dropped.
+/// The simulated API servers. They stop when this is dropped.
 pub struct Scene {
     folder: PathBuf,
     members: Vec<(String, Server)>,
-    // Held so that it lives.
+    // Keeps the hub's server running.
     _hub: Server,
 }
 
@@ -110,7 +110,7 @@ impl Scene {
         certificate: Certificate,
     ) -> Result<Self, Failure> {
         let hub = Server::new();
-        // What is placed is kept there, and runs nowhere.
+        // The hub only stores workloads and does not run them.
         hub.set_workloads(Workloads {
             ready_after: None,
             ..Workloads::default()
@@ -156,7 +156,6 @@ impl Scene {
         )?)
     }
 
-    /// Where the kubeconfig of a server is.
     pub fn kubeconfig(&self, name: &str) -> PathBuf {
         self.folder.join(format!("{name}.kubeconfig"))
     }
@@ -171,7 +170,7 @@ impl Scene {
         self.members.iter().map(|(_, server)| server)
     }
 
-    /// Makes a fifth of the members fail to pull an image: as many as may be unavailable. Returns their number.
+    /// Makes a fifth of the members fail to pull an image, which uses up `maxUnavailable`. Returns their number.
     pub fn break_image(&self, image: &str) -> usize {
         let broken = self
             .members

@@ -9,7 +9,7 @@ use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::{Files, server};
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer};
 
-/// A writer on the hub, once that is known to be one.
+/// Connects, and checks that the server is a hub.
 pub async fn hub(
     kubeconfig: impl Into<Files>,
     field_manager: &'static str,
@@ -70,7 +70,7 @@ where
         .map_err(ApiError::from_kube)
 }
 
-/// What keeps a hub from answering. Which server that is may be news to the user.
+/// Explains a failed connection. It names the server, which may not be the one that the user expects.
 fn unreached(kubeconfig: &Files, error: &ApiError) -> Failure {
     let server = kubeconfig
         .read()
@@ -83,7 +83,7 @@ fn unreached(kubeconfig: &Files, error: &ApiError) -> Failure {
     )
 }
 
-/// A client that only reads, on what is known to be a hub.
+/// Connects a read-only client, and checks that the server is a hub.
 pub async fn reader(
     kubeconfig: &Files,
     registry: &Registry,

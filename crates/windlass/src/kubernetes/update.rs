@@ -7,11 +7,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use windlass_cluster::{ApiError, Writer, clock};
 
-/// How often a change is tried again that met somebody else's.
+/// The maximum number of attempts if writes conflict.
 const TRIES: usize = 5;
 
-/// Changes an object as it is now, also while others do. `edit` tells whether there is anything to write.
-/// None when the object does not exist.
+/// Reads, edits and replaces an object, and retries after a conflict. `edit` returns whether it changed anything.
+/// Returns `None` if the object does not exist.
 pub async fn change<K>(
     writer: &Writer,
     namespace: Option<&str>,
@@ -38,7 +38,7 @@ where
     Err(conflict)
 }
 
-/// Sets an annotation; tells whether that changes anything.
+/// Sets an annotation, and returns whether it changed.
 pub fn annotate<K: ResourceExt>(object: &mut K, key: &str, value: &str) -> bool {
     object
         .annotations_mut()

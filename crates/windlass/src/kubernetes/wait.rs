@@ -32,8 +32,8 @@ where
     Cache::start(cache, api, only, options)
 }
 
-/// Waits for the first answer to a watch. A rejection ends the wait at once, an outage ends it at `until`.
-/// `silence` is the error if the server has said nothing by then. Without it, the wait lasts until the watch fails.
+/// Waits for the first answer to a watch. A rejection ends the wait at once, and an outage ends it at `until`.
+/// `silence` is the error if the server has not answered by then. Without it, the wait lasts until the watch fails.
 pub async fn first_answer<K>(
     cache: &Cache<K>,
     doing: &str,
@@ -73,7 +73,7 @@ pub async fn poll<T>(
     }
 }
 
-/// Tries once per period until it works. Fails when an error will not pass, or when the time is up.
+/// Retries once per period. Returns the last error if it is not retryable, or if the time is up.
 pub async fn retry<T, E>(
     until: Instant,
     period: Duration,

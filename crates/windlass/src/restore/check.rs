@@ -1,4 +1,4 @@
-//! Whether a placement would select just the objects that are brought back.
+//! Checks that a placement would select exactly the restored objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,11 +18,11 @@ use windlass_render::manifest::ManifestId;
 
 use super::Object;
 
-/// Compares what a placement selects now, and would select, with the objects. `then` is what to do once somebody has
-/// brought something back by hand.
+/// Compares the objects with the placement's current and future selection. `then` is the next step to suggest after a
+/// manual fix.
 ///
 /// # Errors
-/// What can't be brought back, and what to do instead.
+/// One message for each problem, with its remedy.
 pub async fn check(
     hub: &Client,
     placement: &Placement,
@@ -187,7 +187,7 @@ mod tests {
             "labelSelector": {"matchLabels": {"of": "web"}}});
         let mut only = whole.clone();
         only["selectionScope"] = json!("NamespaceOnly");
-        // Selector; what the cluster has; what is selected now; the words of a refusal.
+        // The selector, the cluster's objects, the currently selected objects, and the expected error.
         let rows = [
             (&whole, vec![&namespace, &config], vec![], None),
             (&labelled, vec![&namespace, &config], vec![&config], None),

@@ -1,4 +1,4 @@
-//! Which clusters keep a version that the hub does not know, by the statuses of their bindings.
+//! Finds the clusters that keep a version unknown to the hub, from the status of their bindings.
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
@@ -12,16 +12,14 @@ use windlass_status::conditions::find;
 /// A cluster that keeps a version of a placement.
 #[derive(Clone)]
 pub struct Kept {
-    /// The placement.
     pub placement: ObjectKey,
-    /// The binding that stands for it on the cluster.
     pub binding: Binding,
-    /// What the cluster records of the version that it has.
+    /// The cluster's record of its version.
     pub record: String,
 }
 
 impl Kept {
-    /// What a binding says.
+    /// Returns `None` unless the binding reports a kept version.
     pub fn of(binding: Binding) -> Option<Self> {
         Some(Self {
             placement: placement_of(&binding)?,
@@ -30,7 +28,6 @@ impl Kept {
         })
     }
 
-    /// The cluster.
     pub fn cluster(&self) -> &str {
         &self.binding.spec.target_cluster
     }
@@ -44,7 +41,7 @@ impl Kept {
         Record::parse(&self.record).content()
     }
 
-    /// Why the hub does not know it.
+    /// The reason of the `VersionKept` condition.
     pub fn reason(&self) -> &str {
         let status = self.binding.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
@@ -54,10 +51,10 @@ impl Kept {
     }
 }
 
-/// One cluster of a placement whose version can count for all that are listed.
+/// Picks the cluster to restore from. All clusters must keep the same content.
 ///
 /// # Errors
-/// When they have different ones, or overrides made them differ.
+/// The clusters have different versions, or overrides made their objects differ.
 pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
     let (first, rest) = kept
         .split_first()
@@ -90,7 +87,7 @@ pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
     ))
 }
 
-/// The name of a binding, for messages of errors.
+/// The kind and name of a binding, for error messages.
 pub fn name_of(binding: &Binding) -> String {
     format!("{} {}", binding.kind_text(), binding.name_any())
 }
@@ -101,7 +98,7 @@ pub mod tests {
 
     use super::*;
 
-    /// A cluster that keeps what it records so.
+    /// A cluster that keeps the version in `record`.
     pub fn kept(cluster: &str, record: &str, reason: &str) -> Kept {
         let message = format!("The cluster keeps what it records as {record}");
         let binding = serde_json::from_value(json!({

@@ -1,4 +1,4 @@
-//! Manifests, read off the objects of an AppliedWork.
+//! Reconstructs manifests from the live objects of an AppliedWork.
 
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Client, ResourceExt};
@@ -16,10 +16,10 @@ use windlass_status::digest::Digest;
 
 use super::Object;
 
-/// The objects of an AppliedWork as the hub had them, in the order in which they can be created.
+/// Reads an AppliedWork's objects in the form that they had on the hub, in creation order.
 ///
 /// # Errors
-/// Which of them can't be read back, and why.
+/// One message for each object that can't be reconstructed.
 pub async fn read(
     cluster: &str,
     client: &Client,
@@ -53,7 +53,7 @@ pub async fn read(
     Ok(in_order(objects))
 }
 
-/// Objects as manifests have them, in the order in which they can be created.
+/// Converts manifests to objects, in creation order.
 pub fn objects(manifests: Vec<Value>) -> Vec<Object> {
     in_order(manifests.into_iter().map(Object::new).collect())
 }
@@ -63,7 +63,7 @@ fn in_order(mut objects: Vec<Object>) -> Vec<Object> {
     objects
 }
 
-/// How to address an entry's kind.
+/// The API resource of an entry. Uses discovery only if the entry has no plural.
 async fn kind_of(
     discovery: &Discovery,
     entry: &AppliedResourceMeta,
@@ -80,7 +80,7 @@ async fn kind_of(
     }
 }
 
-/// The object that the hub had, given the cluster's; or why it can't be told.
+/// Reconstructs the hub's object from the live one. The error says why that is impossible.
 fn object_of(
     work: &AppliedWork,
     entry: &AppliedResourceMeta,

@@ -26,11 +26,9 @@ use crate::restore;
 /// How long the hub may take to detect that it has the same version as a cluster.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A cluster, and what it records of the version that it has.
+/// A cluster and its record of the version that it keeps.
 pub struct Keeper {
-    /// The cluster.
     pub cluster: String,
-    /// Its record.
     pub record: String,
 }
 
@@ -42,8 +40,8 @@ pub fn late(cluster: &str, placement: &ObjectKey) -> String {
     )
 }
 
-/// Waits until the hub knows what the clusters have. It finds that out by itself where it would deliver just that;
-/// where the same objects are to be applied in another way, it is reported.
+/// Waits until the hub recognizes the clusters' versions. The hub detects an identical version by itself. If the
+/// objects are the same but are applied differently, this function marks the binding for replacement.
 pub async fn settle(
     hub: &Writer,
     placement: &ObjectKey,
@@ -77,15 +75,15 @@ pub async fn settle(
                 let manifests = content.manifests.iter().map(|manifest| &**manifest);
                 restore::is_same(objects, manifests)
             }) {
-                // One that somebody else changes is looked at again.
+                // After a conflict, the next round tries again.
                 mark(hub, &[&kept]).await?;
             }
         }
     }
 }
 
-/// Has the hub replace the versions that clusters keep. Says of how many, up to the first that somebody else changes at the
-/// same moment.
+/// Annotates the bindings so that the hub replaces the kept versions. Stops at the first conflict, and returns the
+/// number of bindings before it.
 pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
     for (marked, kept) in all.iter().enumerate() {
         let api = api_in::<Binding>(hub.client().clone(), &kept.placement.namespace);
@@ -111,18 +109,17 @@ pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
 /// The state of a cluster that kept a version.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ClusterState {
-    /// It keeps it still.
+    /// The cluster still keeps its version.
     Waits,
-    /// It has a version that the hub knows.
+    /// The cluster has a version that the hub knows.
     Known,
-    /// It has that, and it is not available yet.
+    /// The cluster has a known version, which is not available yet.
     Coming,
-    /// It has that in part, or keeps another one.
+    /// Delivery failed, or the cluster now keeps a different version.
     Failed(String),
 }
 
 impl ClusterState {
-    /// By what the cluster's binding says.
     pub fn of(binding: Option<&Binding>, record: &str) -> Self {
         let kept = binding.and_then(kept_record);
         let status = binding.and_then(|binding| binding.status.as_ref());
@@ -146,7 +143,7 @@ impl ClusterState {
     }
 }
 
-/// The bindings of a placement, as they change.
+/// A watch on the bindings of a placement.
 pub struct Followed {
     pub cache: Cache<Binding>,
     changed: Arc<Notify>,
@@ -169,17 +166,17 @@ impl Followed {
         }
     }
 
-    /// The binding that stands for a cluster.
+    /// The cluster's binding, unless it is being deleted.
     pub fn binding(&self, cluster: &str) -> Option<Arc<Binding>> {
         let all = self.cache.list().into_iter();
         let mut live = all.filter(|binding| binding.metadata.deletion_timestamp.is_none());
         live.find(|binding| binding.spec.target_cluster == cluster)
     }
 
-    /// How clusters stand, once none of them waits any more or the time is up.
+    /// Waits until no cluster keeps its version or the time is up, and returns their states.
     ///
     /// # Errors
-    /// When the bindings may not be watched.
+    /// The watch on the bindings was rejected.
     async fn settled(
         &self,
         clusters: &[Keeper],
@@ -196,7 +193,7 @@ impl Followed {
         .await
     }
 
-    /// Returns the result of `check` once it is enough or the time is up.
+    /// Returns the result of `check` once `is_enough` accepts it or the time is up.
     pub async fn when<T>(
         &self,
         check: impl Fn() -> T,

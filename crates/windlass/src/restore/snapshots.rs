@@ -23,7 +23,7 @@ pub fn master_of(binding: &Binding) -> ObjectKey {
     )
 }
 
-/// The resource snapshots of a placement, without what they hold.
+/// Lists the metadata of a placement's resource snapshots.
 pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
     let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
     let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
@@ -34,10 +34,10 @@ pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiEr
     Ok(Groups::of(&metas))
 }
 
-/// What the snapshot holds that a binding names, envelopes opened.
+/// Reads the content of a binding's snapshot, and unpacks its envelopes.
 ///
 /// # Errors
-/// Why that can't be said.
+/// The snapshot is missing, incomplete or can't be read.
 pub async fn content(
     hub: &Client,
     binding: &Binding,

@@ -1,4 +1,4 @@
-//! Objects created and replaced on the hub.
+//! Writes restored objects to the hub.
 
 use std::time::Duration;
 
@@ -15,25 +15,24 @@ use super::Object;
 use crate::kubernetes::wait;
 use crate::terminal::stdio::print_line;
 
-/// How often a change is tried again that met somebody else's.
+/// The maximum number of attempts if writes conflict.
 const TRIES: usize = 5;
-/// How long a kind is waited for whose CustomResourceDefinition has just been created.
+/// How long to wait for a new CustomResourceDefinition to be established.
 const ESTABLISHED: Duration = Duration::from_secs(15);
 
-/// What became of an object.
 enum Done {
     Created,
     Replaced,
     Unchanged,
 }
 
-/// Creates what is missing on the hub and replaces what differs, in order. Run again, it goes on.
+/// Creates missing objects on the hub and replaces those that differ, in order. It is safe to run again.
 ///
 /// # Errors
-/// Which object can't be written, and why.
+/// The hub lacks a kind, or a write fails.
 pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
     let discovery = Discovery::new(hub.client().clone());
-    // Before anything is written.
+    // Check the kinds before anything is written.
     for object in objects
         .iter()
         .filter(|object| !is_defined_by(objects, object))
@@ -66,7 +65,7 @@ fn is_defined_by(all: &[Object], object: &Object) -> bool {
     })
 }
 
-/// How the hub knows the kind of an object, which may have been defined a moment ago.
+/// Discovers an object's kind on the hub. With `may_be_new`, waits for a CRD that was just created.
 async fn kind_of(
     discovery: &Discovery,
     object: &Object,
@@ -129,7 +128,7 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, Ap
     Err(conflict)
 }
 
-/// The hub's object with another content; none when it has that already.
+/// The live object with the manifest's content, or `None` if it already has that content.
 fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
     let written = Written::of(live);
     let live = serde_json::to_value(live).ok()?;
@@ -144,7 +143,7 @@ fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
     Some(new)
 }
 
-/// Carries over what an object has on the hub alone: what is not `stored` in snapshots.
+/// Copies the fields that only the hub has to `new`: those in `live` that snapshots omit from `stored`.
 fn keep_own(live: &Value, stored: &Value, new: &mut Value) {
     match (live, new) {
         (Value::Object(live), Value::Object(new)) => {

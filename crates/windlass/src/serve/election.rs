@@ -1,5 +1,4 @@
-//! Flags of the leader election, called as KubeFleet calls them. The times are shorter than there: a leader
-//! that is gone is replaced in seconds.
+//! The flags for leader election, with KubeFleet's names. The defaults are shorter, so failover takes seconds.
 
 use std::time::Duration;
 
@@ -27,7 +26,7 @@ pub struct Election {
 }
 
 impl Election {
-    /// The times, none without election. Those that don't go together are refused.
+    /// Returns `None` if leader election is off. Rejects inconsistent durations.
     pub fn timing(&self) -> Result<Option<Timing>, Failure> {
         if !self.leader_elect {
             return Ok(None);

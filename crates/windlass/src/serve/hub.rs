@@ -130,7 +130,6 @@ pub fn check(flags: &[String]) -> Result<(), Failure> {
     options(args.map_err(first_line)?).map(drop)
 }
 
-/// How a hub with such flags runs.
 pub fn options(args: Args) -> Result<HubOptions, Failure> {
     let in_pod = listen::is_in_pod();
     let rate = (args.hub_api_qps > 0.0).then(|| Rate::new(args.hub_api_qps, args.hub_api_burst));

@@ -1,25 +1,23 @@
-//! KubeFleet's hub-agent flags: its way of writing them, and those that have nothing to set here.
+//! Accepts the command line of KubeFleet's hub-agent: Go's flag syntax, and flags that have no effect here.
 //!
-//! A hub-agent's arguments work as they are. What has no meaning here is accepted, and one line of the log
-//! says why it has no effect; a flag that KubeFleet does not know either is an error. docs/flags.md lists
-//! them all, and a test holds it and the command line equal.
+//! A hub-agent's arguments work unchanged. A flag without effect logs one warning that says why. A flag that KubeFleet
+//! does not know either is an error. A test checks that docs/flags.md lists them all.
 
 use std::ffi::OsString;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches};
 
-/// Whether a flag may stand alone.
+/// Whether a flag needs a value.
 #[derive(Clone, Copy, PartialEq)]
 enum Form {
-    /// Alone it means true; a value comes after `=`.
+    /// A boolean flag. It means true without a value; a value must follow `=`.
     Switch,
-    /// It needs a value.
     Value,
 }
 
-/// A flag that has no effect: its name, its form, the values that ask for what is so anyway, and what a
-/// user has to know.
+/// A flag without effect: its name, its form, the values that match Windlass's behaviour and need no warning, and the
+/// explanation for the user.
 type Row = (&'static str, Form, &'static [&'static str], &'static str);
 
 const NO_WEBHOOK: &str = "there is no webhook; CRD schemas and admission policies validate instead";
@@ -185,7 +183,7 @@ pub struct WithoutEffect {
 }
 
 impl WithoutEffect {
-    /// One line for each flag that asks for something that it does not get.
+    /// One warning for each flag whose value differs from Windlass's behaviour.
     pub fn warnings(&self) -> Vec<String> {
         let warning = |(name, value): &(&'static str, String)| {
             let (.., same, why) = ROWS.iter().find(|(row, ..)| row == name)?;
@@ -253,8 +251,8 @@ fn invalid(name: &str, why: &str) -> clap::Error {
     )
 }
 
-/// The arguments as our parser knows them. In Go one dash is as good as two, and the hub-agent has no
-/// commands: arguments that begin with a flag are the hub's.
+/// Rewrites Go-style arguments for clap. Go accepts one dash as well as two. The hub-agent has no subcommands, so a
+/// command line that starts with a flag runs the hub.
 pub fn as_ours(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut args: Vec<OsString> = args.collect();
     let text = |index: usize| args.get(index).and_then(|arg| arg.to_str());

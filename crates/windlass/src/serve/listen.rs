@@ -1,4 +1,4 @@
-//! Where a process serves its pages.
+//! The addresses that a process listens on.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -14,7 +14,8 @@ impl Listen {
     }
 }
 
-/// What was asked for, or the default: KubeFleet's in a Pod, where a Service and probes have to reach it.
+/// The given address, or the default. In a Pod, the default is every interface, as in KubeFleet, so that Services and
+/// probes can reach it.
 pub fn on(
     asked: Option<Listen>,
     in_pod: bool,

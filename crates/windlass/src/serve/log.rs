@@ -1,5 +1,5 @@
-//! The process' log: text for people, or one JSON object per line in which the placement and the cluster
-//! that a line is about stand beside its message.
+//! Sets up logging, as text or as one JSON object per line. In JSON, span fields such as the placement and the cluster
+//! are top-level fields.
 
 use std::fmt;
 
@@ -15,8 +15,8 @@ use windlass_cluster::clock;
 
 use crate::terminal::stdio;
 
-/// Libraries that carry requests. That a cluster can't be reached is reported by its conditions, events and
-/// metrics, once; kube's client would say it at ERROR for each attempt.
+/// Quiets the HTTP libraries. Conditions, events and metrics already report an unreachable cluster; kube's client would
+/// log an error for each attempt.
 const CARRIERS: [&str; 6] = [
     "kube_client=off",
     "kube_runtime=off",
@@ -35,7 +35,7 @@ pub enum LogFormat {
     Json,
 }
 
-/// Begins to log to stderr.
+/// Starts logging to stderr.
 pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     let filter = EnvFilter::try_new(directives(level))
         .map_err(|error| format!("--log-level {level}: {error}"))?;
@@ -50,7 +50,7 @@ pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A level alone is about our own code; directives are taken as they stand.
+/// A plain level also quiets the HTTP libraries. Directives are used unchanged.
 fn directives(level: &str) -> String {
     let is_level = level.parse::<tracing::Level>().is_ok();
     match is_level {
@@ -59,7 +59,7 @@ fn directives(level: &str) -> String {
     }
 }
 
-/// Lines on which fields of the spans around stand beside those of the event.
+/// A JSON format that merges the fields of the enclosing spans into the event.
 struct Flat;
 
 impl<S> FormatEvent<S, JsonFields> for Flat
@@ -93,7 +93,7 @@ where
     }
 }
 
-/// Puts fields into a line.
+/// Collects an event's fields in a JSON object.
 struct Fields<'a>(&'a mut Map<String, Value>);
 
 impl Fields<'_> {

@@ -12,11 +12,10 @@ const REDRAW: Duration = Duration::from_secs(1);
 
 /// The progress of the operation on the screen.
 pub enum Progress {
-    /// It is not done.
     Open,
-    /// It is done if nothing changes for so long.
+    /// The operation is done if nothing changes for this long.
     Settles(Duration),
-    /// It is done, or nobody reads any more.
+    /// The operation is done, or the output is closed.
     Over,
 }
 
@@ -42,7 +41,7 @@ pub async fn on_screen(
     }
 }
 
-/// Follows for a limited time, if there is a limit. `late` says what has not happened by then.
+/// Applies an optional timeout. `late` builds the error message from the timeout in seconds.
 pub async fn within(
     limit: Option<Duration>,
     followed: impl Future<Output = Result<(), Failure>>,

@@ -33,7 +33,7 @@ pub struct Row {
     pub view: Value,
 }
 
-/// Makes the row of an object at a time; none if the list omits it. The error says why it can't be read.
+/// Builds an object's row at a given time, or `None` if the list omits it. Fails if the object can't be read.
 type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<Row>, Failure> + Sync);
 
 /// What to watch, and how to print it.
@@ -117,12 +117,12 @@ impl Listing<'_> {
     }
 }
 
-/// An object with its type. Caches decode texts, too, so this needs no second decoder for the type.
+/// Decodes an object through JSON text, as the caches do, so that no second decoder is compiled for the type.
 pub fn typed<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
     once::decode(&object.to_string())
 }
 
-/// What is known of one kind.
+/// The state of the watch on one kind.
 #[derive(Clone, Default)]
 struct Source {
     /// The last row of each object at a fixed time, so that a higher age is not a change.

@@ -1,4 +1,4 @@
-//! What is followed, shown: on a terminal drawn anew, elsewhere a line per change.
+//! Shows a watched object: redraws it on a terminal, and prints one line per change elsewhere.
 
 use std::io::{ErrorKind, IsTerminal, Write};
 
@@ -8,43 +8,42 @@ use windlass_client::Failure;
 
 use super::output::{self, Output};
 
-/// Lines of a terminal that does not say how many it has.
+/// The default height, if the terminal does not report one.
 const HEIGHT: usize = 24;
 
-/// Something that is followed, as it is now.
+/// The current state of a watched object.
 pub trait Shown {
-    /// All of it, for a terminal.
+    /// The full text, for a terminal.
     fn whole(&self, now: Timestamp) -> String;
-    /// In a line, for people.
+    /// A summary in one line.
     fn line(&self) -> String;
     /// For `--output name`.
     fn name(&self) -> String;
-    /// In a line, for programs.
+    /// One line of JSON.
     ///
     /// # Errors
-    /// When it can't be written as JSON.
+    /// Serialization fails.
     fn json(&self) -> Result<String, Failure>;
 }
 
-/// Who reads what is shown.
+/// Whether the output is still open.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Reader {
     Present,
     Gone,
 }
 
-/// Where something is shown.
 pub struct Screen {
     output: Output,
     is_terminal: bool,
-    /// What stands there.
+    /// The text that was shown last.
     last: String,
-    /// Lines of the terminal.
+    /// Returns the height of the terminal.
     height: fn() -> Option<usize>,
 }
 
 impl Screen {
-    /// Of standard output.
+    /// A screen for standard output.
     pub fn here(output: Output) -> Self {
         Self::new(output, std::io::stdout().is_terminal())
     }
@@ -52,17 +51,17 @@ impl Screen {
     pub fn new(output: Output, is_terminal: bool) -> Self {
         Self {
             output,
-            // A terminal may well be read by a program, by way of jq.
+            // Never redraw JSON, YAML or names, even on a terminal.
             is_terminal: is_terminal && output.is_text(),
             last: String::new(),
             height: || terminal_size::terminal_size().map(|(_, rows)| rows.0.into()),
         }
     }
 
-    /// Shows it, unless nothing has changed.
+    /// Shows the object, unless nothing has changed.
     ///
     /// # Errors
-    /// When it can't be written.
+    /// Writing fails for another reason than a closed pipe.
     pub fn show(&mut self, shown: &dyn Shown, now: Timestamp) -> Result<Reader, Failure> {
         let Some(text) = self.next(shown, now)? else {
             return Ok(Reader::Present);
@@ -75,7 +74,7 @@ impl Screen {
         }
     }
 
-    /// What has to be written; none when nothing has changed.
+    /// The text to write, or `None` if nothing has changed.
     pub fn next(&mut self, of: &dyn Shown, now: Timestamp) -> Result<Option<String>, Failure> {
         let lines = (self.height)().unwrap_or(HEIGHT).saturating_sub(1).max(2);
         let shown = match (self.is_terminal, self.output) {
@@ -101,7 +100,7 @@ impl Screen {
     }
 }
 
-/// So much of a text as a terminal has lines for: beyond its top nothing can be drawn anew.
+/// Truncates a text to the terminal's height, because lines that scroll off can't be redrawn.
 fn fitting(text: &str, lines: usize) -> String {
     let all = text.lines().count();
     if all <= lines {
@@ -119,7 +118,7 @@ fn fitting(text: &str, lines: usize) -> String {
     )
 }
 
-/// Puts a text in the place of the last lines. Lines are not wrapped meanwhile, so that each is one line.
+/// Replaces the last `lines` lines with a text. Turns off line wrapping, so that the line count stays exact.
 fn redrawn(lines: usize, new: &str) -> String {
     let up = match lines {
         0 => String::new(),
@@ -154,7 +153,8 @@ mod tests {
 
     #[test]
     fn what_is_drawn_anew_fits_on_the_terminal() {
-        // Lines of the terminal; of a text and of that in its place: those drawn, and how far up it goes.
+        // The terminal's height, then (lines, lines drawn) for the first text, and the same plus the lines moved up for
+        // the second.
         for (height, first, second) in [
             (Some(10), (4, 4), (5, 5, 4)),
             (Some(10), (9, 9), (9, 9, 9)),

@@ -25,7 +25,7 @@ pub fn print_line(line: &str) {
     drop(writeln!(std::io::stdout(), "{line}"));
 }
 
-/// A command's result. A reader that has seen enough (`| head`) is not an error.
+/// Prints a command's result. A closed pipe, as with `| head`, is not an error.
 pub fn print(text: &str) -> Result<(), Failure> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

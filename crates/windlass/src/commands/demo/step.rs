@@ -24,17 +24,16 @@ use crate::terminal::stdio;
 const PLACEMENT: &str = "web";
 /// How long a step may take, on a slow machine.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// Characters of a progress bar.
+/// The width of a progress bar, in characters.
 const BAR: usize = 10;
 
-/// The progress of a step.
 struct Progress {
     /// Clusters that are done.
     done: usize,
     is_over: bool,
 }
 
-/// Watches the hub.
+/// Watches the hub to show the progress of each step.
 pub struct Steps {
     members: Cache<MemberCluster>,
     placement: Cache<Placement>,
@@ -88,7 +87,7 @@ impl Steps {
         self.show(title, || self.rollout(index, is_over)).await
     }
 
-    /// Waits until so many clusters report why a version fails, and the rollout has stopped. Returns the summary.
+    /// Waits until the rollout is blocked and `broken` clusters report a failing workload. Returns the summary.
     pub async fn blocked(&self, title: &str, index: u64, broken: usize) -> Result<String, Failure> {
         let is_over = |found: &Readiness, placement: &Placement| {
             let entries = selected(placement).into_iter();
@@ -157,7 +156,7 @@ impl Drop for Steps {
     }
 }
 
-/// A line that fits into 80 columns, because only such a line can be drawn again.
+/// The progress line. It must fit into 80 columns, because a wrapped line can't be redrawn.
 fn text(title: &str, done: usize, clusters: usize) -> String {
     let filled = "#".repeat(BAR * done / clusters);
     format!("{title:<45} [{filled:.<BAR$}] {done}/{clusters}")

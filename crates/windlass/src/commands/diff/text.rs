@@ -1,4 +1,4 @@
-//! Differences as a unified diff, from the cluster's version to the hub's. Pure.
+//! Formats differences as a unified diff, from the cluster's version to the hub's.
 
 use serde_json::Value;
 use similar::TextDiff;

@@ -1,5 +1,5 @@
-//! What a drain has to be allowed, asked for before it changes anything: else a cluster would stay cordoned
-//! with nothing evicted.
+//! Checks the user's rights before a drain changes anything. Otherwise, a cluster could stay cordoned with nothing
+//! evicted.
 
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -21,7 +21,7 @@ const NEEDED: [(&str, &str, &[&str]); 5] = [
     ),
 ];
 
-/// Rights that are missing, in words. Where the API server does not say, what is tried will tell.
+/// Lists the missing rights as `VERB RESOURCE`. If an access review fails, the right counts as granted.
 pub async fn missing(hub: &Writer) -> Vec<String> {
     let mut missing = Vec::new();
     for (group, resource, verbs) in NEEDED {

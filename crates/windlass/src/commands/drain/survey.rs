@@ -1,4 +1,4 @@
-//! What is placed on a cluster, and what a drain can do about it.
+//! Finds the placements on a cluster, and decides which of them a drain can evict.
 
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
@@ -17,12 +17,10 @@ use windlass_views::table::line;
 
 use super::Args;
 
-/// What a drain has to do with.
 #[derive(Debug, Default)]
 pub struct Survey {
-    /// What goes.
+    /// Placements that will leave the cluster.
     pub items: Vec<Item>,
-    /// What stays.
     pub stays: Vec<Stays>,
 }
 
@@ -47,18 +45,17 @@ impl Survey {
     }
 }
 
-/// A placement that goes from the cluster.
+/// A placement that will leave the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
     /// The placement; `NAMESPACE/NAME` for a ResourcePlacement.
     pub placement: String,
-    /// Its binding.
     pub binding: ObjectKey,
-    /// UID of that.
+    /// The UID of the binding.
     pub uid: String,
-    /// Whether it has to be evicted; else it goes anyhow.
+    /// False if the binding is already being removed.
     pub evict: bool,
-    /// Whether it may come back.
+    /// Whether the placement tolerates the cordon taint, and so may return.
     pub tolerates: bool,
 }
 
@@ -71,29 +68,26 @@ pub struct Stays {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Why {
-    /// It names its clusters.
+    /// The placement is PickFixed.
     Fixed,
-    /// There are no evictions from ResourcePlacements.
+    /// ResourcePlacements can't be evicted.
     Namespaced,
-    /// It is on all clusters, and tolerates the taint.
+    /// The placement is PickAll and tolerates the taint.
     EverywhereAnyhow,
-    /// It was evicted, and has come back.
+    /// The placement was evicted, but has returned.
     Back,
-    /// Nothing of it is there, for only a run would bring it.
+    /// The placement is scheduled, but no update run has deployed it yet.
     NotThere,
-    /// Nothing came of its eviction.
     Failed(String),
-    /// It or its binding can't be read, so it may be on the cluster.
+    /// The placement or its binding can't be read, so it may have objects on the cluster.
     Unreadable(String),
 }
 
 impl Stays {
-    /// It was evicted, and is there again.
     pub fn back(placement: &str) -> Self {
         Self::of(placement, Why::Back)
     }
 
-    /// Nothing came of its eviction.
     pub fn failed(placement: &str, why: &str) -> Self {
         Self::of(placement, Why::Failed(why.to_owned()))
     }
@@ -112,7 +106,7 @@ impl Stays {
         }
     }
 
-    /// Whether that is as it was asked for.
+    /// Whether the drain succeeds although this placement remains.
     pub fn is_ignored(&self, args: &Args) -> bool {
         match self.why {
             Why::Fixed => args.ignore_fixed,
@@ -193,7 +187,7 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
     Ok(survey)
 }
 
-/// Whether nothing is there before a run brings it: an eviction would wait for that run.
+/// Whether the binding waits for its first update run. An eviction would block until that run.
 fn waits_for_a_run(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
     let external = Some(RolloutStrategyType::External);
     binding.spec.state == BindingState::Scheduled
@@ -202,7 +196,7 @@ fn waits_for_a_run(binding: &Binding, strategy: Option<&RolloutStrategy>) -> boo
         && strategy.is_some_and(|strategy| strategy.type_ == external)
 }
 
-/// What is done about a binding. `policy`: that of its placement, if that stays.
+/// Decides whether to evict a binding. `policy` is `None` if its placement is missing or being deleted.
 fn sort(
     binding: &Binding,
     policy: Option<Option<&PlacementPolicy>>,
@@ -284,7 +278,7 @@ mod tests {
     fn what_a_drain_does_about_a_binding() {
         let cordon = json!([{ "key": "cordon-key", "operator": "Equal", "value": "cordon-value" }]);
         let (other, none) = (json!([{ "key": "other", "operator": "Exists" }]), json!([]));
-        // Policy; whether it is evicted, and whether it may come back; or why it stays.
+        // The policy, and either (is evicted, may return) or the reason why the placement remains.
         for (policy, expected) in [
             (None, Ok((true, false))),
             (Some(policy("PickAll", &none)), Ok((true, false))),
@@ -297,7 +291,7 @@ mod tests {
             let sorted = sort(&binding(false), Some(policy.as_ref()), &cordon_taint());
             let sorted = sorted.map(|item| (item.evict, item.tolerates));
             assert_eq!(sorted, expected, "{policy:?}");
-            // What goes anyhow is waited for, whatever its policy.
+            // A binding that is being deleted needs no eviction, whatever its policy.
             let goes = sort(&binding(true), Some(policy.as_ref()), &cordon_taint()).unwrap();
             assert!(!goes.evict);
         }

@@ -1,4 +1,4 @@
-//! Removes what only a running hub would remove: its finalizers, and the readiness of placements.
+//! Cleans up after a deleted hub: removes its finalizers and the readiness conditions of placements.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use kube::api::{ApiResource, DynamicObject};
@@ -18,7 +18,7 @@ use crate::kubernetes::wait;
 use crate::terminal::list_watch::scopes;
 use crate::terminal::stdio::print_line;
 
-/// Objects that are changed at the same time. A large fleet has many bindings.
+/// How many objects to update concurrently. A large fleet has many bindings.
 const PARALLEL: usize = 32;
 /// All finalizers that the hub removes when it runs. Those of Works belong to the members' agents.
 const FINALIZERS: [&str; 9] = [

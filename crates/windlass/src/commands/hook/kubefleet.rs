@@ -115,7 +115,7 @@ pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
         .map(ResourceExt::name_any))
 }
 
-/// The annotation stays, so that a repeated hook still hands back. KubeFleet's hub creates its webhooks itself.
+/// Starts KubeFleet's hub again, which recreates its webhooks. The annotation stays, so that the hook can be repeated.
 pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     edit(hub, name, |deployment| {
         let before = deployment

@@ -1,5 +1,5 @@
-//! An orphan's objects come back to the hub, with a placement that selects them and names the clusters that have
-//! them. The hub then finds there what it would deliver.
+//! Copies an orphan's objects to the hub, and creates a placement that selects them for the clusters that have them.
+//! The clusters then already match the desired state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -90,7 +90,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     Ok(())
 }
 
-/// There must be no placement yet: one that exists would change on its clusters with what is brought back.
+/// Fails if the placement exists, because the restored objects would change it on its other clusters.
 async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(), Failure> {
     let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
@@ -118,10 +118,10 @@ async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(),
     }
 }
 
-/// A placement that selects just these objects, once they are on the hub.
+/// Builds a placement that selects exactly these objects, once they are on the hub.
 ///
 /// # Errors
-/// What no placement can select.
+/// One message for each object that no placement can select.
 fn placement_of(
     key: &ObjectKey,
     objects: &[Object],
@@ -135,7 +135,7 @@ fn placement_of(
     for object in objects {
         let id = &object.id;
         match id.namespace.as_deref() {
-            // It comes with its Namespace.
+            // The selector for its Namespace includes it.
             Some(namespace) if key.namespace.is_empty() && placed.contains(namespace) => continue,
             Some(namespace) if namespace != key.namespace => {
                 problems.push(format!(

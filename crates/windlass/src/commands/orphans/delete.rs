@@ -1,4 +1,4 @@
-//! An orphan's objects are deleted on the cluster, by the rules by which the hub removes what it has placed.
+//! Deletes an orphan's objects from its cluster, by the same rules as when the hub removes a placement.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, IsTerminal};
@@ -31,9 +31,9 @@ use super::heirs::Heirs;
 use super::{FIELD_MANAGER, Which, at};
 use crate::terminal::stdio::print_line;
 
-/// Requests in flight at once.
+/// The maximum number of concurrent requests.
 const CONCURRENCY: usize = 8;
-/// When to look again though nothing has changed.
+/// How long to wait before checking again if no event arrives.
 const PERIOD: Duration = Duration::from_secs(1);
 
 pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
@@ -72,7 +72,7 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Deletes the bindings that a missing placement has left for the cluster: they stand for nothing any more.
+/// Deletes the bindings that the missing placement has left for this cluster.
 async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     let Some(placement) = &orphan.placement else {
         return Ok(());
@@ -89,7 +89,7 @@ async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The orphan's objects as the cluster has them, by their entries. Annotations may have been added there.
+/// Reads the orphan's live objects, because users may have annotated them on the cluster.
 async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiError> {
     let discovery = Discovery::new(client.clone());
     let member = Writer::new(client, FIELD_MANAGER);
@@ -110,7 +110,7 @@ async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiErr
 
 type Objects = BTreeMap<ManifestId, Manifest>;
 
-/// What will happen to each object.
+/// Describes what will happen to each object.
 fn announced(orphan: &Orphan, objects: &Objects, heirs: &Heirs) -> String {
     let mut text = format!("On cluster {}:", orphan.cluster);
     for entry in orphan.entries() {

@@ -1,4 +1,4 @@
-//! AppliedWorks that no binding of the hub stands for.
+//! Finds AppliedWorks that have no binding on the hub.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,24 +23,21 @@ use windlass_render::revision::text_of;
 
 use super::ownership::{self, claimed_by_another};
 
-/// Clusters that are asked at once.
+/// How many clusters to query concurrently.
 const AT_ONCE: usize = 16;
 
-/// See the module.
+/// An AppliedWork that belongs to no placement on the hub.
 #[derive(Clone, Debug)]
 pub struct Orphan {
-    /// Its cluster.
     pub cluster: String,
     /// Name of the AppliedWork.
     pub name: String,
-    /// The placement that it was of, if that can be told.
+    /// The placement that created it, if known.
     pub placement: Option<ObjectKey>,
-    /// The AppliedWork.
     pub work: AppliedWork,
 }
 
 impl Orphan {
-    /// What it lists.
     pub fn entries(&self) -> &[AppliedResourceMeta] {
         let status = self.work.status.as_ref();
         status
@@ -48,48 +45,40 @@ impl Orphan {
             .unwrap_or_default()
     }
 
-    /// What it records of its version.
+    /// The version record of the AppliedWork.
     pub fn record(&self) -> &str {
         text_of(&self.work).unwrap_or_default()
     }
 }
 
-/// A cluster of which nothing is known.
+/// A cluster that could not be checked.
 #[derive(Clone, Debug, Serialize)]
 pub struct Unasked {
-    /// Its name.
     pub cluster: String,
-    /// Why.
     pub error: String,
 }
 
-/// A binding whose placement does not exist, and whose cluster has nothing of it.
+/// A binding whose placement does not exist and has no objects on the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Idle {
-    /// Its kind, as `kubectl` takes it.
+    /// The binding's kind, in the form that `kubectl` accepts.
     pub kind: String,
-    /// The binding.
     pub binding: ObjectKey,
-    /// Its cluster.
     pub cluster: String,
-    /// The placement that it names.
     pub placement: ObjectKey,
 }
 
-/// What no placement stands for.
+/// The result of a search for orphans.
 #[derive(Default)]
 pub struct Found {
-    /// On clusters.
     pub orphans: Vec<Orphan>,
-    /// On the hub alone.
     pub idle: Vec<Idle>,
-    /// Clusters of which nothing is known.
     pub unasked: Vec<Unasked>,
-    /// Bindings and AppliedWorks that can't be read. What they may stand for is no orphan.
+    /// Bindings and AppliedWorks that can't be read. Objects that they may own don't count as orphans.
     pub unreadable: Vec<String>,
 }
 
-/// Looks for orphans on the clusters that the hub delivers to; on those with an agent, the agent clears up.
+/// Finds the orphans on push clusters. On pull clusters, the agent deletes them itself.
 pub async fn find(
     hub: &Writer,
     members: Arc<Members>,
@@ -164,7 +153,7 @@ pub async fn find(
     Ok(all)
 }
 
-/// Those of a cluster's bindings without a placement that stand for none of its orphans.
+/// Keeps the bindings in `lost` whose placement has no orphan on the cluster.
 fn idle<'a>(lost: impl Iterator<Item = &'a Idle>, orphans: &[Orphan]) -> Vec<Idle> {
     let has_nothing = |lost: &&Idle| {
         let mut all = orphans.iter();
@@ -173,7 +162,7 @@ fn idle<'a>(lost: impl Iterator<Item = &'a Idle>, orphans: &[Orphan]) -> Vec<Idl
     lost.filter(has_nothing).cloned().collect()
 }
 
-/// Placements that exist, by the clusters that bindings of theirs stand for.
+/// For each cluster, the existing placements that are bound to it.
 type Bound = BTreeMap<String, Vec<ObjectKey>>;
 
 /// Also returns the bindings whose placements do not exist, and those that can't be read.
@@ -265,8 +254,8 @@ async fn on_cluster(
     ))
 }
 
-/// The orphans among the AppliedWorks of a cluster. What a cluster has under another name that it has in the fleet is
-/// that one's.
+/// Finds the orphans among a cluster's AppliedWorks. If the cluster is also in the fleet under a second name, the
+/// AppliedWorks for that name are skipped.
 fn among(
     works: Vec<AppliedWork>,
     cluster: &str,
@@ -284,7 +273,7 @@ fn among(
         if name == claim::NAME || is_bound(&work, bound) || !is_here(&work) {
             continue;
         }
-        // Of `a.b` alone nobody can tell of which scope it was; most placements are of the cluster's.
+        // The name `a.b` fits both scopes. Assume the cluster scope, which is more common.
         let of_cluster = |candidate: &ObjectKey| candidate.namespace.is_empty();
         orphans.push(Orphan {
             cluster: cluster.to_owned(),
@@ -297,7 +286,7 @@ fn among(
     orphans
 }
 
-/// The placements that an AppliedWork may be of: one if its labels say so.
+/// The placements that an AppliedWork may belong to. If it has labels, there is exactly one.
 fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
     match ownership::placement_of(work) {
         Some(placement) => vec![placement],
@@ -305,12 +294,12 @@ fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
     }
 }
 
-/// Whether one of the placements with a binding for the cluster stands for an AppliedWork.
+/// Whether the AppliedWork belongs to one of the placements that are bound to its cluster.
 fn is_bound(work: &AppliedWork, bound: &[ObjectKey]) -> bool {
     candidates(work).iter().any(|of| bound.contains(of))
 }
 
-/// The usual name behind that of a part of a placement, or of an envelope, as agents have them.
+/// The name of the main Work, given the name of an agent's Work for a snapshot part or an envelope.
 fn master(name: &str) -> String {
     let part = match name.rsplit_once("-envelope-") {
         Some((part, hash)) if hash.len() == 16 => part,
@@ -348,7 +337,7 @@ mod tests {
             ObjectKey::cluster("web"),
             ObjectKey::namespaced("team", "api"),
         ];
-        // The AppliedWork; its placement if it is an orphan.
+        // A description, the AppliedWork, and its placement if it is an orphan.
         let rows = [
             ("a binding's", work("web-work", own, &[]), None),
             ("an agent's part of it", work("web-1", own, &[]), None),

@@ -1,4 +1,4 @@
-//! The placements that want objects of an orphan. These objects are handed over, not deleted.
+//! Finds the placements that also place an orphan's objects. They take over these objects, which are not deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,6 @@ use windlass_status::defaults::EffectiveApply;
 use super::find::Orphan;
 use crate::restore::snapshots::{content, groups};
 
-/// See the module.
 pub struct Heirs {
     /// The placement that the orphan belonged to.
     former: ObjectKey,
@@ -35,7 +34,7 @@ pub struct Heirs {
 }
 
 impl Heirs {
-    /// Without any placement.
+    /// An empty set of placements.
     pub fn none(orphan: &Orphan) -> Self {
         let former = orphan.placement.clone();
         Self {

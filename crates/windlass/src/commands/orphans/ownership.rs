@@ -7,7 +7,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::Unreadable;
 use windlass_member::claim::{self, Claim};
 
-/// Why what is on a cluster is not this hub's to change, given its AppliedWorks and the UID of the hub.
+/// Returns an error message if another hub has claimed the cluster. `hub` is this hub's UID.
 pub fn claimed_by_another(
     works: &[AppliedWork],
     cluster: &MemberCluster,
@@ -38,7 +38,7 @@ pub fn placement_of_unreadable(binding: &Unreadable) -> Option<ObjectKey> {
     Some(ObjectKey::namespaced(&binding.key.namespace, name))
 }
 
-/// The placement that an AppliedWork says it is of; none before there were labels.
+/// The placement in an AppliedWork's labels. Older AppliedWorks have no labels.
 pub fn placement_of(work: &AppliedWork) -> Option<ObjectKey> {
     let name = work.labels().get(labels::PARENT_PLACEMENT)?;
     let namespace = work.labels().get(labels::PARENT_NAMESPACE);
@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn whose_a_cluster_is() {
-        // The hub that the claim names; who contests it; what tells this hub from copies; whether it is another's.
+        // The hub in the claim, who contests it, this hub's copy ID, and whether another hub manages the cluster.
         let rows = [
             (None, None, None, false),
             (Some("us"), None, None, false),

@@ -1,4 +1,4 @@
-//! Somebody has decided whose version counts: that is made so, and waited for.
+//! `--accept`: applies the user's choice of version, and waits for the result.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,11 +29,11 @@ use crate::restore::settle::{ClusterState, Followed, Keeper, late, mark, settle}
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
 
-/// How often a change is tried again that met somebody else's.
+/// How often to retry after a conflict.
 const TRIES: usize = 5;
 
-/// Has the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for each
-/// group of clusters. A cluster that somebody has `chosen` does not wait for the others.
+/// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
+/// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.
 pub async fn hubs(
     hub: &Writer,
     all: &[Kept],
@@ -115,14 +115,13 @@ fn unchanged(placement: &ObjectKey, rest: &[&Kept]) -> String {
     )
 }
 
-/// A placement as it is on the hub.
 async fn live(hub: &Client, placement: &ObjectKey) -> Result<Option<Placement>, ApiError> {
     let api = api_in::<Placement>(hub.clone(), &placement.namespace);
     let found = api.get_opt(&placement.name).await;
     found.map_err(ApiError::from_kube)
 }
 
-/// What a placement says of its rollouts.
+/// The rollout settings of a placement.
 struct Terms {
     type_: RolloutStrategyType,
     max_unavailable: Option<IntOrString>,
@@ -145,7 +144,7 @@ impl Terms {
     }
 
     fn readiness(&self, binding: &Binding) -> Readiness {
-        // What the binding asks for is not known here. A status of its generation is about that.
+        // The desired digest is unknown here, so rely on the observed generation instead.
         let mut binding = binding.clone();
         if let Some(status) = &mut binding.status {
             status.observed_digest = None;
@@ -160,7 +159,7 @@ impl Terms {
     }
 }
 
-/// Brings what clusters have back to the hub.
+/// Restores the clusters' versions on the hub.
 pub async fn clusters(
     hub: &Writer,
     all: &[Kept],
@@ -206,7 +205,7 @@ fn by_placement(all: &[Kept]) -> BTreeMap<ObjectKey, Vec<&Kept>> {
     groups
 }
 
-/// What the hub had of a placement, read off a cluster; and whether all of it can be brought back.
+/// Reads a placement's objects from a cluster, and checks that all of them can be restored.
 async fn read(
     hub: &Client,
     members: &Members,
@@ -254,7 +253,7 @@ async fn read(
     Ok(objects)
 }
 
-/// The objects that a cluster has of a placement, as the hub had them.
+/// Reads a placement's objects from a cluster, in the form that they had on the hub.
 async fn on_cluster(members: &Members, kept: &Kept) -> Result<Vec<Object>, Vec<String>> {
     let one = |why: String| vec![why];
     if members.has_agent(kept.cluster()) {
@@ -293,8 +292,8 @@ async fn available(
     followed.when(check, is_over, until).await
 }
 
-/// How many of the clusters that keep a version may be changed now: none if too many others are unavailable, and stay
-/// so until the time is up.
+/// Waits until the unavailability budget allows changes, and returns how many clusters may change now. Returns 0 after
+/// the timeout.
 async fn free(
     followed: &Followed,
     rest: &[&Kept],
@@ -306,7 +305,7 @@ async fn free(
         if !followed.cache.is_synced() || !followed.cache.unreadable().is_empty() {
             return 0;
         }
-        // No budget is set, and clusters that are not available may wait for the run that waits for these.
+        // External has no budget. Don't wait for unavailable clusters: they may need the run that these clusters block.
         if terms.type_ == RolloutStrategyType::External {
             return 1;
         }
@@ -317,11 +316,11 @@ async fn free(
                 .any(|kept| kept.cluster() == binding.spec.target_cluster)
         };
         let latest = all.iter().filter_map(|binding| index_of(binding)).max();
-        // The rollout may change it at any moment, and does not wait for these.
+        // The rollout may update an outdated binding at any moment, so count it as unavailable.
         let is_next = |binding: &Binding| {
             binding.spec.state == BindingState::Bound && index_of(binding) < latest
         };
-        // One that was given nothing yet may wait for these.
+        // Don't count a binding without a version: it may be waiting for these clusters.
         let unavailable = all.iter().filter(|binding| {
             !keeps(binding)
                 && !binding.spec.resource_snapshot_name.is_empty()

@@ -1,4 +1,4 @@
-//! What a cluster with an agent has of a placement: what its Works on the hub hold.
+//! Reads the version of a placement on a pull cluster from its Works on the hub.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::restore::kept::Kept;
 /// The manifests in the Works of a placement for a cluster.
 ///
 /// # Errors
-/// When they can't be read.
+/// The Works can't be listed.
 pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> {
     let namespace = names::member_namespace(kept.cluster());
     let api: Api<Work> = Api::namespaced(hub.clone(), &namespace);
@@ -40,7 +40,7 @@ pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> 
         .collect())
 }
 
-/// What differs between the hub's version and what the Works hold.
+/// Compares the hub's version with the manifests in the Works.
 pub async fn differences(
     hub: &Client,
     kept: &Kept,

@@ -45,7 +45,7 @@ pub async fn bindings(hub: &Client, of: &Of) -> Result<Found<Binding>, Failure> 
     Ok(all)
 }
 
-/// The chosen clusters that keep something, by placement and name.
+/// The chosen clusters that keep a version, sorted by placement and name.
 pub fn among(bindings: Vec<Binding>, of: &Of) -> Vec<Kept> {
     let mut all: Vec<Kept> = bindings.into_iter().filter_map(Kept::of).collect();
     let wanted = of.cluster.as_deref();

@@ -1,4 +1,4 @@
-//! What two versions of manifests differ in.
+//! Compares two versions of a placement's manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,14 +11,14 @@ use windlass_member::extract::manifest_of;
 use windlass_member::object::has_hash_of;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-/// See the module.
+/// The changes that the hub's version would make on a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Differences {
     /// Objects that would be changed.
     pub changed: Vec<Changed>,
     /// Objects that would be created.
     pub created: Vec<String>,
-    /// Objects that the hub's version does not have. They would stay, and belong to nobody.
+    /// Objects that the hub's version does not have. They would stay, without an owner.
     pub released: Vec<String>,
     /// Objects that the hub's version does not have, and that the cluster's agent would delete.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -28,21 +28,19 @@ pub struct Differences {
 /// An object that would be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Changed {
-    /// The object.
     pub object: String,
-    /// Where, as JSON pointers.
+    /// The changed fields, as JSON pointers.
     pub paths: Vec<String>,
 }
 
 /// An object that a cluster has.
 pub struct Had {
-    /// The object.
     pub live: DynamicObject,
-    /// What was applied of it, where that may have fields that the hub's version does not have.
+    /// The last applied manifest, if it may have fields that the hub's version lacks.
     pub applied: Option<Value>,
 }
 
-/// What differs between the hub's version and what a cluster has: `inventory`, and of that `live`.
+/// Compares the hub's manifests with a cluster's `inventory` and its `live` objects.
 pub fn between(
     manifests: &[Arc<Manifest>],
     inventory: &[ManifestId],
@@ -68,8 +66,7 @@ pub fn between(
     found
 }
 
-/// Where an apply of the manifest would change the object: also where what was applied before has a field that the
-/// manifest does not have.
+/// The paths that applying the manifest would change, including the fields that it would remove.
 fn changes(manifest: &Manifest, had: &Had) -> Vec<String> {
     let mut paths: BTreeSet<String> = BTreeSet::new();
     let mut add = |manifest: &Manifest, live: &DynamicObject| {
@@ -86,7 +83,6 @@ fn changes(manifest: &Manifest, had: &Had) -> Vec<String> {
 }
 
 impl Had {
-    /// What the cluster has of a manifest.
     pub fn of(manifest: &Manifest, live: DynamicObject) -> Self {
         let may_differ =
             !has_hash_of(&live, manifest) && manifest.object.get("stringData").is_none();

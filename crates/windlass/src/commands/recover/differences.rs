@@ -1,4 +1,4 @@
-//! What would change on a cluster if it got the hub's version. Never holds a value.
+//! Finds the changes that the hub's version would make on each cluster. The results contain paths, never values.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,10 +21,10 @@ use super::compare::{Differences, Had, between};
 use super::wanted::Wanted;
 use crate::restore::kept::Kept;
 
-/// Clusters that are asked at once.
+/// How many clusters to query concurrently.
 pub const AT_ONCE: usize = 16;
 
-/// What differs on each cluster, or why that can't be said.
+/// Returns the differences, or an error, for each cluster.
 pub async fn read(
     members: &Arc<Members>,
     all: &[Kept],
@@ -91,7 +91,7 @@ async fn on_cluster(
 /// The AppliedWork that has the version which a cluster keeps.
 ///
 /// # Errors
-/// When there is none: the cluster has changed since the hub looked.
+/// The cluster does not answer, or has changed since the hub reported its version.
 pub async fn work_of(member: &Writer, kept: &Kept) -> Result<AppliedWork, String> {
     let parent = works::parent(kept.placement.clone(), |_: &ObjectKey| false);
     for name in [parent.usual_name(), parent.hashed_name()] {

@@ -1,7 +1,7 @@
-//! Clusters that the hub's version would take back, though the hub has the later one, too.
+//! Finds the clusters that the hub's version would downgrade, although the hub also has a later version.
 //!
-//! A rolling update brings the latest version by itself, so the hub waits with the replacement until it has. With strategy
-//! External only an update run can: a run that the backup brought back may still bring an earlier version.
+//! A rolling update reaches the latest version by itself, so the hub delays the replacement until then. With strategy
+//! External, only an update run changes the version, and a run restored from a backup may deploy an earlier one.
 
 use kube::Client;
 use windlass_api::ObjectKey;
@@ -11,7 +11,7 @@ use super::wanted::index_of;
 use crate::restore::kept::Kept;
 use crate::restore::snapshots::groups;
 
-/// A cluster that would go back.
+/// A cluster that would be downgraded.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Back {
     pub cluster: String,
@@ -22,7 +22,7 @@ pub struct Back {
 }
 
 impl Back {
-    /// What to do about it.
+    /// The problem and its remedy, as a message for the user.
     pub fn explain(&self, placement: &ObjectKey) -> String {
         let Self {
             cluster,
@@ -37,7 +37,7 @@ impl Back {
     }
 }
 
-/// The clusters among these, all of one placement, that would go back.
+/// Finds the clusters in `kept` that would be downgraded. They must all belong to `placement`.
 pub async fn find(
     hub: &Client,
     placement: &ObjectKey,
@@ -50,7 +50,7 @@ pub async fn find(
 fn earlier_than(latest: u64, kept: &[&Kept]) -> Vec<Back> {
     let back = |kept: &&Kept| {
         let to = index_of(&kept.binding)?;
-        // After a restore, the hub uses indexes again that clusters have recorded. A higher one is later all the same.
+        // After a restore, the hub reuses indexes that clusters have recorded. A higher index is still a later version.
         let goes_back = to < latest && kept.revision().is_some_and(|has| has.index > to);
         goes_back.then(|| Back {
             cluster: kept.cluster().to_owned(),

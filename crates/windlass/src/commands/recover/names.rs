@@ -1,5 +1,5 @@
-//! Checks the names on the command line, so that a mistyped one gives no all-clear. A name that a binding has is
-//! valid, even if its placement or cluster no longer exists.
+//! Checks the names on the command line, so that a typo is not reported as "nothing to decide". A name that appears in
+//! a binding is valid, even if its placement or cluster no longer exists.
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Client;
@@ -69,7 +69,7 @@ async fn check_namespace(hub: &Client, name: &str) -> Result<(), Failure> {
     }
 }
 
-/// For a cluster without one of the bindings.
+/// Checks a cluster that none of the chosen bindings targets.
 async fn check_cluster(
     hub: &Client,
     name: &str,

@@ -1,4 +1,4 @@
-//! What clusters keep, in words and for programs.
+//! The output of `windlass recover`, as text and as JSON.
 
 use serde::Serialize;
 use windlass_views::table::{cells, line, table};
@@ -7,7 +7,7 @@ use super::compare::Differences;
 use super::wanted::index_of;
 use crate::restore::kept::Kept;
 
-/// Paths of an object that a person is shown.
+/// The maximum number of paths that the text shows for one object.
 const PATHS: usize = 5;
 
 /// A cluster that keeps a version.
@@ -27,13 +27,12 @@ pub struct View {
     /// What the hub's version would change on the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     differences: Option<Differences>,
-    /// Why that is not known.
+    /// Why the differences are unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }
 
 impl View {
-    /// Of a cluster, with what differs there or why that is not known.
     pub fn of(kept: &Kept, found: Result<Differences, String>) -> Self {
         let (differences, error) = match found {
             Ok(differences) => (Some(differences), None),
@@ -68,7 +67,7 @@ impl View {
     }
 }
 
-/// All of it for people; `command` is what has listed it.
+/// Formats the views as text. `command` is the command line to suggest with `--accept`.
 pub fn of(views: &[View], command: &str) -> String {
     let index =
         |index: Option<u64>| index.map_or_else(|| "-".to_owned(), |index| index.to_string());
@@ -109,7 +108,7 @@ pub fn of(views: &[View], command: &str) -> String {
     )
 }
 
-/// Clusters on which a placement would change in the same way stand together.
+/// Groups the clusters on which a placement would change in the same way.
 fn alike(views: &[View]) -> Vec<(&View, Vec<&str>)> {
     let mut groups: Vec<(&View, Vec<&str>)> = Vec::new();
     for view in views {

@@ -1,4 +1,5 @@
-//! What the hub would deliver to a cluster now: the snapshot that its binding names, overrides worked in.
+//! Renders the manifests that the hub would deliver to a cluster now: its binding's snapshot with the overrides
+//! applied.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -20,21 +21,20 @@ use windlass_render::manifest::Manifest;
 use crate::restore::kept::Kept;
 use crate::restore::snapshots::{content, master_of};
 
-/// Longest wait for the overrides.
+/// How long to wait for the overrides to be listed.
 const LONGEST: Duration = Duration::from_secs(30);
 
-/// See the module.
 pub struct Wanted {
-    /// What snapshots hold, by their key; or why that is not known.
+    /// The content of each snapshot, or the error from reading it.
     contents: BTreeMap<ObjectKey, Result<Content, String>>,
-    /// Read where a binding names some.
+    /// `None` if no binding names an override.
     overrides: Option<Overrides>,
     caches: CacheSet,
     confinement: Confinement,
 }
 
 impl Wanted {
-    /// Reads what is needed for these.
+    /// Reads the snapshots and overrides that the bindings name.
     pub async fn read(hub: &Client, all: &[Kept], filter: &ApiFilter) -> Self {
         let mut contents = BTreeMap::new();
         for kept in all {
@@ -64,10 +64,10 @@ impl Wanted {
         }
     }
 
-    /// What a cluster would get, given its labels.
+    /// Renders the manifests for a cluster with these labels.
     ///
     /// # Errors
-    /// Why that can't be said.
+    /// The snapshot could not be read, or rendering failed.
     pub fn of(
         &self,
         binding: &Binding,
@@ -99,7 +99,7 @@ impl Drop for Wanted {
     }
 }
 
-/// Index of the snapshot that a binding names, by its name.
+/// Parses the index from the name of the binding's resource snapshot.
 pub fn index_of(binding: &Binding) -> Option<u64> {
     let placement = placement_of(binding)?;
     let name = &binding.spec.resource_snapshot_name;

@@ -94,12 +94,12 @@ fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
     format!("{request} is approved{by} (stage {stage})")
 }
 
-/// The approval that is meant.
+/// The approval that the command line selects.
 #[derive(Debug, PartialEq, Eq)]
 enum Asked {
-    /// Of that stage, by the request of that name.
+    /// The names of the stage and of its approval request.
     Pending(String, String),
-    /// It was given before.
+    /// The stage is already approved. Holds the message to print.
     Already(String),
 }
 
@@ -143,7 +143,7 @@ fn asked(view: &View, stage: Option<&str>, flags: &str) -> Result<Asked, Failure
     not_pending(view, stage)
 }
 
-/// Why there is nothing to approve in a stage.
+/// Explains why a stage has no pending approval.
 fn not_pending(view: &View, stage: &str) -> Result<Asked, Failure> {
     let Some(known) = view.stages.iter().find(|known| known.name == stage) else {
         let names: Vec<&str> = view

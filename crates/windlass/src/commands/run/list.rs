@@ -126,7 +126,7 @@ async fn runs(hub: &Client, namespace: &str) -> Result<Found<UpdateRun>, Failure
         Some(error) if denied.len() == apis.len() => {
             return Err(refused("reading the runs", error, namespace));
         }
-        // Not in the output, which may be read by a program.
+        // Write to stderr, because a program may read stdout.
         Some(error) => eprintln!("windlass: not all runs are shown: {}", error.message()),
         None => {}
     }

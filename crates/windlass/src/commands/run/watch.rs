@@ -22,14 +22,12 @@ use crate::terminal::screen::{Reader, Screen, Shown};
 
 /// How long the first answer may take.
 const FIRST: Duration = Duration::from_secs(30);
-/// Clusters in the table on a terminal.
+/// The maximum number of clusters in the table on a terminal.
 const ROWS: usize = 20;
 
-/// What is followed.
+/// The run to follow.
 pub struct About {
-    /// The run.
     pub key: ObjectKey,
-    /// Its placement.
     pub placement: ObjectKey,
     /// The flags that suggested commands need to reach the same hub and namespace.
     pub flags: String,
@@ -49,7 +47,7 @@ pub async fn follow(
     let cache = wait::watch_one("run", runs, &key.name, move |_| {
         notifier.send_replace(());
     });
-    // It says what clusters wait for. Who may not read it sees what the run says.
+    // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
     let name = &about.placement.name;
     let placement = wait::watch_one("placement", placements, name, move |_| {
         also.send_replace(());
@@ -96,7 +94,7 @@ async fn until_ended(
     follow::on_screen(changes, screen, draw).await
 }
 
-/// What a run that has ended means for the user who waited for it.
+/// Fails unless the finished run has succeeded.
 fn verdict(view: &View) -> Result<(), Failure> {
     if view.state == Phase::Succeeded {
         return Ok(());
@@ -105,7 +103,6 @@ fn verdict(view: &View) -> Result<(), Failure> {
     Err(format!("{} {}: {message}", view.run, view.state.text()).into())
 }
 
-/// A run that is followed.
 struct Followed<'a> {
     view: &'a View,
     flags: &'a str,

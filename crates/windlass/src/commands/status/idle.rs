@@ -1,4 +1,4 @@
-//! Overrides that change nothing, and why.
+//! Finds the overrides that have no effect, and explains why.
 
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
@@ -14,16 +14,16 @@ use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_render::Placed;
 
-/// Which placements are looked at.
+/// Whether the caller passes all placements of the hub.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Among {
-    /// All of the hub: an override for none of them has no effect.
+    /// An override that matches none of the placements has no effect.
     All,
-    /// Some: only overrides that may be meant for one of them count.
+    /// Only overrides that may target one of the placements are reported.
     Some,
 }
 
-/// Names the overrides without effect, a line each. Users who may read only placements see none.
+/// Returns one line for each override without effect. Users who can read only placements see none.
 pub async fn read(
     client: &Client,
     placements: &[Placement],

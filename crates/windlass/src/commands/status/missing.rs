@@ -1,4 +1,4 @@
-//! Placements of which only the bindings are left: what they placed stays on their clusters.
+//! Finds missing placements that still have bindings. Their objects remain on the clusters.
 
 use std::collections::BTreeMap;
 

@@ -19,10 +19,10 @@ use windlass_views::timeouts::{self, Clocks};
 use super::target::KindNames;
 use crate::kubernetes::dynamic_api;
 
-/// All of them, by name.
+/// Lists the Addons, sorted by name.
 ///
 /// # Errors
-/// What to do about it.
+/// The request failed, or the kind or object does not exist.
 pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
     let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
     let mut found = found.map_err(|error| api_failure("reading the Addons", &error))?;
@@ -32,10 +32,10 @@ pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
     Ok(found)
 }
 
-/// One of them.
+/// Reads an Addon. Fails if it does not exist.
 ///
 /// # Errors
-/// What to do about it.
+/// The request failed, or the kind or object does not exist.
 pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
     let api: Api<Addon> = Api::all(client.clone());
     let found = objects::get(&api, name)
@@ -49,7 +49,7 @@ pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
 /// Reads the clocks of a placement's clusters.
 ///
 /// # Errors
-/// When bindings or clusters can't be read.
+/// The bindings or clusters can't be read.
 pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
     let bindings: Api<Binding> = api_in(client.clone(), &namespace);
@@ -63,7 +63,7 @@ pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, Ap
     let clusters: Api<MemberCluster> = Api::all(client.clone());
     let clusters = once::list(&clusters, None).await?;
     objects::warn_unreadable(&clusters.unreadable);
-    // Their clocks would seem to be paused.
+    // Skip unreadable clusters, whose clocks would look paused.
     for cluster in &clusters.unreadable {
         bindings.retain(|binding| binding.spec.target_cluster != cluster.key.name);
     }
@@ -74,10 +74,10 @@ pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, Ap
     ))
 }
 
-/// Reads one.
+/// Reads an object of any kind.
 ///
 /// # Errors
-/// What to do about it.
+/// The request failed, or the kind or object does not exist.
 pub async fn object(
     client: &Client,
     meant: &KindNames,

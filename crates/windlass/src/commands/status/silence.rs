@@ -1,4 +1,4 @@
-//! Unreachable clusters in statuses that have KubeFleet's form. The hub marks them only in its own form.
+//! Marks unreachable clusters in statuses that have KubeFleet's form. The hub marks them only in its own form.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What `windlass status` is asked about: `web`, `crp/web`, `addons`, `addon/web`, `runtimes.workloads.windlass.dev/web`.
+//! Parses the arguments of `windlass status`.
 //!
 //! | words | what |
 //! |---|---|
@@ -8,45 +8,39 @@
 //! | `addon/NAME` | an Addon |
 //! | `KIND.GROUP/NAME`; `KIND/NAME` where only one group has it | an object of any kind |
 //!
-//! A kind is its plural, or its name in any case. `KIND NAME` is as good as `KIND/NAME`. `NAMESPACE/NAME` looks
-//! the same, so the caller asks the server which of them exists.
+//! A kind is given by its plural or its name, in any case. `KIND NAME` equals `KIND/NAME`. `NAMESPACE/NAME` looks the
+//! same, so the caller asks the server which of them exists.
 
 use windlass_cluster::discovery::KnownKind;
 use windlass_views::reference::{PLACEMENTS, Reference};
 
-/// How to name things, for who did not.
+/// The hint in errors about invalid arguments.
 const FORMS: &str = "use NAME for a placement, addon/NAME for an Addon, and KIND.GROUP/NAME for another kind, \
                      such as runtimes.workloads.windlass.dev/web";
 
-/// What is asked about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// All placements.
     Placements,
-    /// A placement.
     Placement(Reference),
-    /// All Addons.
     Addons,
-    /// An Addon.
     Addon(String),
     /// An object of another kind.
     Object(KindNames, String),
 }
 
-/// The names of a kind.
+/// A kind as the user wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KindNames {
     /// Plural or kind.
     kind: String,
-    /// Its group; none if it was not given.
     group: Option<String>,
 }
 
 impl Target {
-    /// Reads the words of a command line.
+    /// Parses the positional arguments.
     ///
     /// # Errors
-    /// How to name things.
+    /// The arguments have none of the valid forms.
     pub fn parse(what: Option<&str>, name: Option<&str>) -> Result<Self, String> {
         let Some(what) = what else {
             return Ok(Self::Placements);
@@ -95,10 +89,10 @@ impl KindNames {
         kinds.contains(&self.kind.as_str()) && self.group.as_deref().is_none_or(|is| is == group)
     }
 
-    /// The kind that they mean, of those that a server has.
+    /// Finds this kind among those that the server has.
     ///
     /// # Errors
-    /// What to write instead.
+    /// No kind matches, or several do. The message lists the alternatives.
     pub fn find<'a>(&self, known: &'a [KnownKind]) -> Result<&'a KnownKind, String> {
         let is_meant = |found: &&KnownKind| {
             found.resource.plural == self.kind

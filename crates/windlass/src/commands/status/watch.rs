@@ -1,4 +1,4 @@
-//! `windlass status NAME --watch`: follows a placement until it is where it is to be.
+//! `windlass status NAME --watch`: follows a placement until its rollout is complete.
 
 use std::time::Duration;
 
@@ -19,15 +19,13 @@ use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{Reader, Screen, Shown};
 
-/// A placement that is complete may be so because the hub has yet to see a change that was just made: it
-/// has to stay complete for so long.
+/// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
 /// How long the first answer may take.
 const FIRST: Duration = Duration::from_secs(30);
-/// Clusters in the table on a terminal.
+/// The maximum number of clusters in the table on a terminal.
 const ROWS: usize = 20;
 
-/// Follows a placement.
 pub async fn follow(
     api: Api<Placement>,
     key: &ObjectKey,

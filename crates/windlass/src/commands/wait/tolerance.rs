@@ -52,8 +52,9 @@ impl Tolerance {
     }
 }
 
-/// How many selected clusters are unreachable, and how many there are, if all reachable ones are done. A status omits
-/// unreachable clusters only after those that are done. So if it lists none that is done, all omitted ones count.
+/// Returns the numbers of unreachable and of selected clusters, assuming that all reachable ones are done. A truncated
+/// status drops finished clusters before unreachable ones. So if it lists no finished cluster, all omitted clusters
+/// count as unreachable.
 pub fn count(status: &PlacementStatus) -> (usize, usize) {
     let entries = status.placement_statuses.iter().flatten();
     let listed = entries.filter(|entry| entry.cluster_name.is_some());

@@ -32,7 +32,7 @@ impl Account {
         })
     }
 
-    /// Removes the account if it is new. Returns the failure, with what has happened to the account.
+    /// Removes the account if it is new. Returns `failure` with a note about the account.
     pub(super) async fn undo(&self, joining: &Joining, failure: Failure) -> Failure {
         if !self.is_new {
             return failure;
@@ -65,7 +65,7 @@ impl Account {
         }
     }
 
-    /// Whether there was anything to remove. The ClusterRole owns the rest.
+    /// Deletes the ClusterRole, which owns the rest of the account. Returns whether it deleted anything.
     async fn remove(&self, joining: &Joining) -> Result<bool, ApiError> {
         let member = &self.member;
         let Some(role) = member.get::<ClusterRole>(None, SERVICE_ACCOUNT).await? else {
@@ -95,7 +95,7 @@ async fn is_absent(member: &Writer) -> Result<bool, ApiError> {
     Ok(account.is_none() && binding.is_none())
 }
 
-/// Deletes these credentials on the hub, unless a MemberCluster uses them. Returns whether the hub is without them.
+/// Deletes these credentials on the hub, unless a MemberCluster uses them. Returns false if they remain.
 async fn withdraw(hub: &Writer, name: &str, secret: &Secret) -> Result<bool, Failure> {
     let stored = stored_secret(hub, name).await?;
     let Some(stored) = stored.filter(|stored| stored.data == secret.data) else {

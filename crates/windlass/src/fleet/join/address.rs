@@ -1,4 +1,4 @@
-//! Where the hub reaches a member. That can be another address than the one that this machine uses.
+//! The address at which the hub reaches a member. It can differ from the one that this machine uses.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -29,7 +29,7 @@ use crate::terminal::stdio::print_line;
 
 /// Annotation of the Secret with the credentials: whether flags chose the address.
 const CHOSEN: &str = "windlass.dev/address-chosen";
-/// How long to wait for a connection, and for a server to know a new token.
+/// How long to wait for a connection, and for a server to accept a new token.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
@@ -64,7 +64,7 @@ fn server(text: &str) -> Result<String, String> {
 }
 
 impl AddressFlags {
-    /// The address for the hub. One that flags chose stays when the credentials are renewed without them.
+    /// Determines the address for the hub. An address that flags set earlier stays if the flags are omitted.
     pub async fn resolve(
         &self,
         hub: &Writer,
@@ -102,7 +102,7 @@ impl AddressFlags {
     }
 }
 
-/// The content of a PEM file. It appears in the cluster's status, so it must not contain a key.
+/// Validates a PEM file. It appears in the cluster's status, so it must not contain a key.
 fn certificates(file: &[u8]) -> Result<Vec<u8>, String> {
     let pem = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
     if String::from_utf8_lossy(pem).contains("PRIVATE KEY-----") {
@@ -115,7 +115,7 @@ fn certificates(file: &[u8]) -> Result<Vec<u8>, String> {
     }
 }
 
-/// The kubeconfig's proxy and TLS server name belong to its own address.
+/// Applies the flags to an endpoint. A new server drops the proxy and TLS server name, which belong to the old one.
 fn changed(own: &Endpoint, server: Option<&str>, ca_data: Option<String>) -> Endpoint {
     let mut endpoint = own.clone();
     if let Some(server) = server.filter(|server| *server != own.server.trim_end_matches('/')) {
@@ -151,7 +151,7 @@ impl Address {
         update::annotate(secret, CHOSEN, &self.is_chosen.to_string());
     }
 
-    /// Uses the credentials once, as the hub will: read by the same rules, and sent to the same server.
+    /// Tests the credentials as the hub will use them, with the same parser and the same server.
     pub(super) async fn try_out(
         &self,
         kubeconfig: &Value,
@@ -248,7 +248,7 @@ fn is_loopback(url: &Url) -> bool {
     }
 }
 
-/// Tells an address that only the hub can reach from one with a wrong certificate.
+/// Distinguishes an address that only the hub can reach from one with a wrong certificate.
 async fn accepts_connections(endpoint: &Endpoint) -> bool {
     let address = first_hop(endpoint)
         .and_then(|url| Some(format!("{}:{}", url.host()?, url.port_or_known_default()?)));

@@ -1,4 +1,4 @@
-//! `join` and the claim of a cluster: one that another hub manages is not taken from it by the way.
+//! Claims a cluster during `join`. A cluster that another hub manages requires `--take-over`.
 
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
@@ -16,12 +16,11 @@ use crate::terminal::stdio::print_line;
 /// The hub that a cluster joins.
 pub struct Joining {
     uid: String,
-    /// What tells it from copies of it, if that was ever needed.
+    /// The ID that distinguishes this hub from its copies, if one was assigned.
     copy: Option<String>,
     server: String,
     cluster: String,
     take_over: bool,
-    /// What it prints.
     pub verbosity: Verbosity,
 }
 
@@ -36,16 +35,15 @@ pub enum Verbosity {
     Rights,
 }
 
-/// What `join` may do about a claim.
 #[derive(Debug, PartialEq, Eq)]
 enum Choice {
-    /// The cluster is this hub's, or nobody's.
+    /// The cluster is unclaimed, or claimed by this hub.
     Ours,
-    /// Its hub gives it up at this moment.
+    /// Its hub is releasing the cluster.
     Wait,
-    /// It is taken over; `copy`: from a hub with the same UID.
+    /// Take the cluster over. `copy` is true if its hub has the same UID as this one.
     Take { copy: bool },
-    /// It stays whose it is, for this reason.
+    /// Leave the cluster to its hub, and fail with this message.
     Refuse(String),
 }
 
@@ -87,7 +85,7 @@ impl Joining {
         let is_copy = claim.hub.split('/').next() == Some(&self.uid);
         let is_contested = claim.contested_by.is_some();
         if claim.leaves {
-            // Its hub may never finish. If that is this one, there is no copy to tell it from.
+            // The releasing hub may never finish. If it is this hub, no copy ID is needed.
             return if self.take_over {
                 let copy = is_copy && claim.hub != self.name();
                 Choice::Take { copy }
@@ -118,7 +116,7 @@ impl Joining {
         })
     }
 
-    /// Fails when the cluster is another hub's, and is not to be taken over.
+    /// Fails if another hub manages the cluster and `--take-over` is not set.
     pub async fn check(&self, member: &Writer) -> Result<(), ApiError> {
         match self.choose(read(member).await?.as_ref().and_then(Claim::of).as_ref()) {
             Choice::Ours | Choice::Take { .. } => Ok(()),
@@ -136,8 +134,8 @@ impl Joining {
         Ok(claim.is_some_and(|claim| claim.hub != self.name()))
     }
 
-    /// Claims the cluster. `role`: UID of the hub's ClusterRole there, with which the claim goes. A conflict means
-    /// that everything has to be looked at anew.
+    /// Claims the cluster. `role` is the UID of the hub's ClusterRole there, which owns the claim. After a conflict,
+    /// the caller must repeat its checks.
     pub async fn put(&mut self, hub: &Writer, member: &Writer, role: &str) -> Result<(), ApiError> {
         let read = read(member).await?;
         let known = read.as_ref().and_then(Claim::of);
@@ -169,7 +167,7 @@ impl Joining {
         Ok(())
     }
 
-    /// Gives this hub a name that its copies don't have. The hub uses the name before the cluster does.
+    /// Gives this hub a name that its copies don't have. The name is stored on the hub before it appears in the claim.
     async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
         let copy = format!("{:016x}", clock::random());
         let mark = |cluster: &mut MemberCluster| update::annotate(cluster, COPY, &copy);
@@ -187,7 +185,7 @@ impl Joining {
     }
 }
 
-/// The claim as it is; none also where the kind is not known yet.
+/// Reads the claim. Also returns `None` if the member does not serve AppliedWork yet.
 async fn read(member: &Writer) -> Result<Option<AppliedWork>, ApiError> {
     member.get(None, claim::NAME).await
 }
@@ -242,7 +240,7 @@ mod tests {
             assert_eq!(refused(&asked), is_taken, "{about}: {asked:?}");
             assert_eq!(joining(true).choose(claim.as_ref()), expected, "{about}");
         }
-        // Its hub gives it up, and may be gone before it has finished.
+        // The hub is releasing the cluster, and may never finish.
         for (hub, copy) in [("other", false), ("hub", false), ("hub/x", true)] {
             let claim = leaves(hub);
             assert_eq!(joining(false).choose(Some(&claim)), Choice::Wait);

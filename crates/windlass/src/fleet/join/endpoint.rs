@@ -1,4 +1,4 @@
-//! Where a person's kubeconfig leads: the part of it that is stored. Credentials stay behind.
+//! Extracts the server's address and TLS settings from a user's kubeconfig. The credentials are not copied.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use kube::config::{Cluster, Kubeconfig};
 use windlass_client::Failure;
 use windlass_member::credentials::Endpoint;
 
-/// The endpoint of the current context. A CA file is read, for the hub could not.
+/// The endpoint of the current context. A CA file is inlined, because the hub can't read it.
 pub fn of(config: &Kubeconfig) -> Result<Endpoint, Failure> {
     let cluster = current(config)?;
     let server = cluster.server.clone().filter(|server| !server.is_empty());

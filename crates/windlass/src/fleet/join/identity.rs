@@ -1,4 +1,4 @@
-//! Which cluster a kubeconfig leads to, and whether it may have a name in the fleet. Nothing here writes.
+//! Identifies the cluster behind a kubeconfig, and checks that it may join under a name. This module only reads.
 
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
@@ -18,13 +18,13 @@ use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
 
 use super::{FIELD_MANAGER, endpoint};
 
-/// A cluster that may have the name that it was checked for.
+/// A cluster that has passed the checks for its name.
 pub struct Candidate {
     pub member: Writer,
     pub endpoint: Endpoint,
     /// The UID of its namespace `kube-system`, which nobody can replace.
     pub uid: String,
-    /// The other cluster that has the name so far, in words.
+    /// A description of the other cluster that currently has the name.
     pub replaces: Option<String>,
 }
 
@@ -78,7 +78,7 @@ impl Candidate {
         .into())
     }
 
-    /// The cluster that a MemberCluster stands for, if it is not this one.
+    /// Describes the cluster behind a MemberCluster, if it differs from this one.
     async fn other_than(
         &self,
         hub: &Writer,
@@ -106,7 +106,7 @@ impl Candidate {
     }
 }
 
-/// A cluster in a form for messages.
+/// Describes a cluster for messages.
 fn described(server: Option<&String>, uid: Option<&String>) -> String {
     let server = server.map_or("the one", String::as_str);
     match uid {
@@ -115,7 +115,7 @@ fn described(server: Option<&String>, uid: Option<&String>) -> String {
     }
 }
 
-/// The API server that the hub's credentials for a cluster name, if it has usable ones.
+/// The server address in the hub's credentials for a cluster, if they are usable.
 async fn stored_server(hub: &Writer, name: &str) -> Result<Option<String>, Failure> {
     let secret = stored_secret(hub, name).await?;
     let kubeconfig = secret.as_ref().and_then(stored_kubeconfig);
@@ -143,7 +143,7 @@ pub async fn uid_of(member: &Writer) -> Result<String, Failure> {
         .ok_or_else(|| "the member has no namespace kube-system".into())
 }
 
-/// Two names of one cluster would undo each other's work there.
+/// Rejects a cluster that has joined under another name. The two names would undo each other's deliveries.
 async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), Failure> {
     let clusters: Api<MemberCluster> = Api::all(hub.client().clone());
     let list = clusters.list_metadata(&ListParams::default()).await;

@@ -6,7 +6,7 @@ use windlass_api::{labels, names};
 
 /// Maximum length of a value, and of a key without its prefix.
 const LONGEST: usize = 63;
-/// The rule for both, for messages.
+/// The syntax of keys and values, for error messages.
 const FORM: &str =
     "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
 
@@ -22,7 +22,7 @@ pub struct Marks {
     taints: Vec<Edit>,
 }
 
-/// A key with its new value; none: it is removed.
+/// A key with its new value. `None` removes the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Edit {
     key: String,

@@ -1,5 +1,5 @@
-//! What `join` writes on the hub. The hub delivers as soon as it has credentials and a MemberCluster for the same
-//! cluster, so the labels and taints are there by then.
+//! Registers a cluster on the hub. Delivery starts as soon as both the credentials and the MemberCluster exist, so the
+//! labels and taints must be set by then.
 
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
@@ -103,7 +103,7 @@ pub async fn store(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
     result.map_err(|error| api_failure("storing the credentials on the hub", &error))
 }
 
-/// New credentials in a Secret that is there; what others have added to it stays.
+/// Updates the credentials in an existing Secret, and keeps its other labels and annotations.
 async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
     let edit = |live: &mut Secret| {
         live.data.clone_from(&secret.data);
@@ -129,7 +129,7 @@ fn cluster(args: &Args) -> MemberCluster {
         ..Default::default()
     };
     let mut cluster = MemberCluster::new(&args.name, spec);
-    // The hub would add these two; with them there, it has nothing to write.
+    // Set the label and the finalizer now, which saves the hub a write.
     cluster
         .labels_mut()
         .insert(labels::MEMBER_NAME.to_owned(), args.name.clone());

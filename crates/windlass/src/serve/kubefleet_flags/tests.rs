@@ -1,4 +1,4 @@
-//! docs/flags.md, the command line and KubeFleet's list of flags are one.
+//! Checks that docs/flags.md, the command line and KubeFleet's flags agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +60,7 @@ const PEER: [(&str, &str); 50] = [
     ("add_dir_header", "false"),
 ];
 
-/// Those whose default is another one here, with the reason in the document.
+/// The flags whose default differs from KubeFleet's. docs/flags.md gives the reasons.
 const OTHER_DEFAULT: [&str; 6] = [
     "leader-elect",
     "leader-lease-duration",
@@ -78,7 +78,7 @@ struct Entry {
     about: String,
 }
 
-/// The rows of the document's tables, by flag.
+/// The rows of the tables in docs/flags.md, by flag.
 fn document() -> BTreeMap<String, Entry> {
     let mut entries = BTreeMap::new();
     for line in DOCUMENT.lines().filter(|line| line.starts_with("| `--")) {
@@ -114,7 +114,7 @@ fn the_document_has_every_flag_and_no_other() {
         .filter_map(|arg| arg.get_long())
         .map(str::to_owned)
         .collect();
-    // Those of the log have one row together.
+    // The klog flags share one row.
     let klog: BTreeSet<&str> = ROWS
         .iter()
         .filter(|row| row.3 == NO_KLOG)
@@ -179,7 +179,7 @@ fn parsed(args: &[&str]) -> Result<WithoutEffect, String> {
     }
 }
 
-/// What KubeFleet's chart gives its hub-agent, with its default values.
+/// Uses the arguments that KubeFleet's chart renders with its default values.
 #[test]
 fn the_arguments_of_kubefleets_chart_work() {
     let chart = [
@@ -277,7 +277,7 @@ fn arguments_as_go_takes_them() {
         "--resource-changes-collection-duration=0",
     ];
     assert_eq!(parsed(&quiet).unwrap().warnings(), Vec::<String>::new());
-    // What is so anyway is still known for a flag of ours.
+    // Flags without effect are hidden from the help.
     assert!(
         WithoutEffect::augment_args(clap::Command::new("x"))
             .get_arguments()

@@ -1,4 +1,4 @@
-//! Whether both hubs select the same objects. With other flags, Windlass would add or delete objects on members.
+//! Checks that both hubs select the same objects. Otherwise, Windlass would add or delete objects on members.
 //!
 //! The same text can mean different things. KubeFleet splits lists only at semicolons and keeps spaces, so its entry
 //! `a,b` matches no namespace.
@@ -61,7 +61,7 @@ fn effective(flag: &str, written: &str) -> String {
     }
 }
 
-/// What a value means to Windlass.
+/// The set of entries that Windlass reads from a value.
 fn meaning(flag: &str, value: &str) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for entry in value.split(';').map(str::trim) {
